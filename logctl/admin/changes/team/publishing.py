@@ -1,7 +1,8 @@
 """Writes this machine's entries to a shared cluster too, and holds the lease of the work.
 
 An entry reaches the local journal first. Before that, a file `unpublished/CLUSTER/ID` notes where the work's entries
-begin there. The file is removed when the cluster has them all, so a later command finds what an outage or a crash has
+begin there, and later that the cluster has the work as unfinished.
+The file is removed when the cluster has them all, so a later command finds what an outage or a crash has
 held back.
 """
 
@@ -32,6 +33,7 @@ from logctl.common.private_folders import make_private_folder
 Entry = Mapping[str, Any]
 
 LEASE_S: Final = 15.0
+_OPENED: Final = " opened"
 _RETRY_S: Final = 20.0
 _FOLLOWED_AT_ONCE: Final = ("outcome", "verified", "remains", "lost", "ended", "playbook-ended")
 """These entries are published together with the next entry, or at the end of the work."""
@@ -134,10 +136,14 @@ class PublishingJournal(Journal):
                 )
             self._next_attempt = Deadline(_RETRY_S)
             return
+        path = _unpublished(self, self._cluster) / turn.entries[0]["id"]
+        with suppress(OSError):
+            if is_over and turn.is_first_unpublished:
+                path.unlink()
+            elif not turn.sent:
+                with open(path, "a") as file:
+                    file.write(_OPENED)
         turn.sent = len(turn.entries)
-        if is_over and turn.is_first_unpublished:
-            with suppress(OSError):
-                (_unpublished(self, self._cluster) / turn.entries[0]["id"]).unlink()
 
 
 def publish_pending(cluster: Cluster) -> None:
@@ -146,12 +152,22 @@ def publish_pending(cluster: Cluster) -> None:
     with suppress(OSError, LogctlError):
         for path in sorted(_unpublished(journal, cluster).iterdir()):
             if not journal.is_running(path.name):
-                start = int(text) if (text := path.read_text()).isdecimal() else 0
-                entries = (entry for entry in journal.entries_from(start) if entry and entry["id"] == path.name)
-                for turn, of_turn in groupby(entries, lambda entry: entry.get("key", "").partition(".")[0]):
-                    if turn and (written := list(of_turn)):
-                        _send(cluster, written, 0, closed_by(written))
+                _publish_work(cluster, journal, path.name, path.read_text())
                 path.unlink()
+
+
+def _publish_work(cluster: Cluster, journal: Journal, plan_id: str, note: str) -> None:
+    """Publish all entries of one id again. Work that a colleague has closed meanwhile stays closed."""
+    open_work = table_of(cluster, OPEN_WORK)
+    if error := open_work.refresh(cluster):
+        raise error
+    start, was_opened, _ = note.partition(_OPENED)
+    is_closed = was_opened and not any(name.startswith(f"{plan_id}/") for name in open_work.names())
+    entries = filter(None, journal.entries_from(int(start) if start.isdecimal() else 0))
+    keyed = (entry for entry in entries if entry["id"] == plan_id and "key" in entry)
+    for _, of_turn in groupby(keyed, lambda entry: entry["key"].partition(".")[0]):
+        turn = list(of_turn)
+        _send(cluster, turn, 0, closed_by(turn) | ({plan_id} if is_closed else set()))
 
 
 def close_work(cluster: Cluster, ids: Collection[str]) -> None:
