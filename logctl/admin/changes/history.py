@@ -282,7 +282,7 @@ def _taken_in(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> b
     try:
         if entry["event"] == "planned":
             records[plan_id] = JournalledPlan(plan_id, entry)
-        elif plan_id not in records and "key" in entry:
+        elif plan_id not in records and "serial" in entry:
             return True  # this machine has continued a plan that only its shared cluster has
         else:
             records[plan_id].add(entry)

@@ -13,8 +13,8 @@ _WHEREABOUTS: Final = {"context": None, "bootstrap": "", "brokers": "", "command
 
 def admitted(entry: Mapping[str, Any], cluster_id: str) -> dict[str, Any] | None:
     """Return the entry marked as `foreign`, without the author's addresses and files; None for a malformed entry."""
-    if not all(isinstance(entry.get(name), str) for name in ("id", "key", "event", "at")):
+    if not all(isinstance(entry.get(name), str) for name in ("id", "serial", "event", "at")):
         return None
-    if not (_ID.fullmatch(entry["id"]) and _KEY.fullmatch(entry["key"])):
+    if not (_ID.fullmatch(entry["id"]) and _KEY.fullmatch(entry["serial"])):
         return None
     return {**entry, **_WHEREABOUTS, "foreign": True}

@@ -1,6 +1,6 @@
 """One journal of this machine's entries and a cluster's.
 
-An entry that was written on a shared cluster has a `key`: a random name for its *turn*, which is one process's work
+An entry written on a shared cluster has a `serial`: a random name for its *turn*, which is one process's work
 under one id, and its number in that turn. Turns are ordered as they first appear in the cluster.
 """
 
@@ -54,7 +54,7 @@ class MergedJournal(Journal):
 
     def _leased(self, cluster: Cluster) -> set[str]:
         """Return the work whose lease another machine holds. For this machine, its lock decides."""
-        last_events = {entry["id"]: entry["event"] for entry in self._entries if "key" in entry}
+        last_events = {entry["id"]: entry["event"] for entry in self._entries if "serial" in entry}
         groups = [LEASE_PREFIX + name for name, event in last_events.items() if event not in _LAST_EVENTS]
         owners = lease_owners(cluster, groups, Deadline(PATIENCE_S)) if groups else {}
         if None in owners.values():
@@ -85,11 +85,11 @@ def _time(work: Sequence[Entry]) -> str:
 
 
 def _turns(entries: Iterable[Entry]) -> dict[str, dict[str, list[Entry]]]:
-    """Group entries by id and turn, without repetitions. An entry without a key continues the last turn."""
+    """Group entries by id and turn, without repetitions. An entry without a serial continues the last turn."""
     by_id: dict[str, dict[str, dict[int, Entry]]] = {}
     for entry in entries:
         turns = by_id.setdefault(entry["id"], {})
-        turn, _, number = entry.get("key", next(reversed(turns), "")).partition(".")
+        turn, _, number = entry.get("serial", next(reversed(turns), "")).partition(".")
         numbered = turns.setdefault(turn, {})
         numbered.setdefault(int(number) if number else len(numbered), entry)
     return {

@@ -75,7 +75,7 @@ class PublishingJournal(Journal):
             if undoes := entry.get("undoes"):
                 self._lease(turn, undoes)
             turn.is_first_unpublished = self._note_unpublished(entry["id"])
-        entry = {**entry, "key": f"{turn.name}.{len(turn.entries)}"}
+        entry = {**entry, "serial": f"{turn.name}.{len(turn.entries)}"}
         super().append(entry)
         turn.entries.append(entry)
         if entry["id"] not in self._turns:
@@ -164,8 +164,8 @@ def _publish_work(cluster: Cluster, journal: Journal, plan_id: str, note: str) -
     start, was_opened, _ = note.partition(_OPENED)
     is_closed = was_opened and not any(name.startswith(f"{plan_id}/") for name in open_work.names())
     entries = filter(None, journal.entries_from(int(start) if start.isdecimal() else 0))
-    keyed = (entry for entry in entries if entry["id"] == plan_id and "key" in entry)
-    for _, of_turn in groupby(keyed, lambda entry: entry["key"].partition(".")[0]):
+    numbered = (entry for entry in entries if entry["id"] == plan_id and "serial" in entry)
+    for _, of_turn in groupby(numbered, lambda entry: entry["serial"].partition(".")[0]):
         turn = list(of_turn)
         _send(cluster, turn, 0, closed_by(turn) | ({plan_id} if is_closed else set()))
 
@@ -193,7 +193,7 @@ def _send(cluster: Cluster, turn: Sequence[Entry], sent: int, closed: set[str]) 
 
 
 def _documents(entries: Sequence[Entry]) -> dict[str, Entry]:
-    return {f"{entry['id']}/{entry['key']}": published(entry) for entry in entries}
+    return {f"{entry['id']}/{entry['serial']}": published(entry) for entry in entries}
 
 
 def _unpublished(journal: Journal, cluster: Cluster) -> Path:
