@@ -49,6 +49,7 @@ from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
 from logctl.admin.nodes.refused_advice import refused_commands
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
+from logctl.admin.sharing.topics import discover_in
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.builds import NodeBuild, node_builds
@@ -215,6 +216,8 @@ def look(
     """Look at the parts of the cluster that are wanted. Raises only when no broker can be reached."""
     wanted = frozenset(parts)
     metadata = cluster.refresh(deadline, None if "topics" in wanted else ())
+    if "topics" in wanted:
+        discover_in(cluster, metadata)
     topics, _ = topics_of(cluster, metadata)
     view = ClusterView(metadata.cluster_id, metadata.controller_id, metadata.brokers, topics, taken_s=clock())
     view = view._replace(refused_commands=refused_commands(cluster, deadline))

@@ -51,6 +51,8 @@ class DocumentTable:
     def __init__(self, place: TopicPartition, cluster_id: str, topic_id: bytes = b"") -> None:
         self.place, self.topic_id = place, topic_id
         self.offset = 0
+        self.has_copies = False
+        """Whether the partition has records of another cluster."""
         self.lifetime = Deadline(_RELOAD_S)
         self._prefix = f"{cluster_id}/"
         self._parts: dict[str, dict[tuple[int, int], bytes]] = {}
@@ -79,6 +81,7 @@ class DocumentTable:
         key = bytes(record.key or b"").decode(errors="replace")
         if not key.startswith(self._prefix):
             self._unusable += "/" not in key
+            self.has_copies |= "/" in key
             return
         name, part = key.removeprefix(self._prefix), (1, 1)
         if "#" in name and (match := _KEY.fullmatch(name)):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary
 
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, metadata_request
+from logctl.client.routing import Cluster, Metadata, metadata_request
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -50,6 +50,13 @@ def discover_ahead(cluster: Cluster, deadline: Deadline) -> None:
     _discoveries[cluster] = _Discovery(lifetime=Deadline(_FRESH_S), call=call)
 
 
+def discover_in(cluster: Cluster, metadata: Metadata) -> frozenset[str]:
+    """Return what `team_topics` would, and spare it the request. `metadata` is about TEAM_TOPICS or all topics."""
+    topics = frozenset(topic.name for topic in metadata.topics if topic.name in TEAM_TOPICS and topic.partitions)
+    _discoveries[cluster] = _Discovery(topics, Deadline(_FRESH_S))
+    return topics
+
+
 def forget_discovery(cluster: Cluster) -> None:
     """Make the next `team_topics` ask again, after a topic was created or deleted."""
     _discoveries.pop(cluster, None)
@@ -62,9 +69,7 @@ def team_topics(cluster: Cluster) -> frozenset[str]:
     if call and not (call.response and not any(topic.partitions for topic in call.response.topics)):
         known.lifetime = Deadline(0.0)  # only `lookup` notes the leaders
     if known.lifetime.expired:
-        topics = cluster.lookup(Deadline(PATIENCE_S), TEAM_TOPICS).topics
-        known.topics = frozenset(topic.name for topic in topics if topic.partitions)
-        known.lifetime = Deadline(_FRESH_S)
+        return discover_in(cluster, cluster.lookup(Deadline(PATIENCE_S), TEAM_TOPICS))
     return known.topics
 
 
