@@ -24,8 +24,6 @@ from logctl.admin.changes.guard import (
     Facts,
     GuardDecision,
     GuardVerdict,
-    RulesCheck,
-    broken_rules_text,
     rule,
     rules_refusal,
 )
@@ -37,7 +35,7 @@ from logctl.admin.changes.state_check import Remaining, remaining, vanished_warn
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import hooks, service_commands
-from logctl.admin.rules.applicable import ruling_contexts
+from logctl.admin.rules.plan_check import rules_check
 from logctl.admin.sharing.topics import discover_ahead
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -333,33 +331,13 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
     known = facts(session.guard, session.context, session.expected_cluster_id, answer)
-    return rule(plan, known._replace(rules=_rules_check(session, plan)))
+    return rule(plan, known._replace(rules=rules_check(session, plan)))
 
 
 def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:
     """Raise Declined if the site's rules would refuse the plan. This is the part of the guard that a dry run has."""
-    if plan.steps and (refusal := rules_refusal(plan, _rules_check(session, plan))):
+    if plan.steps and (refusal := rules_refusal(plan, rules_check(session, plan))):
         refuse(refusal, override_hint)
-
-
-def _rules_check(session: Session, plan: Plan) -> RulesCheck:
-    """Check the plan against the rules as their files are now, and warn of overridden rules."""
-    broken: list[str] = []
-    for context in ruling_contexts(session, plan.cluster_id):
-        from logctl.admin.rules.rules_file import read_rules
-        from logctl.admin.rules.violations import broken_rules
-
-        try:
-            rules = read_rules(context.rules_path)
-        except UsageError as error:
-            message = f"the rules of context {context.name} cannot be used: {error.message}"
-            return RulesCheck(fault=UsageError(message, error.hint))
-        # The session's time may have run out while the operator read the preview.
-        broken += broken_rules(rules, plan, session.until(Deadline(session.timeout_s, whole=session.deadline)))
-    checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
-    if checked.broken and checked.override:
-        session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
-    return checked
 
 
 def _changes_named_service(session: Session, plan: Plan) -> bool:

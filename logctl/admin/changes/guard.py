@@ -11,7 +11,7 @@ everywhere, and a wrong NAME is refused everywhere: a script that means another 
 LOGCTL_READ_ONLY=1, and on a cluster whose id is not the one that the context expects, every change is refused.
 
 A change that breaks the site's rules (admin/rules) is refused unless a reason overrides the rules. The reason replaces
-no confirmation, and does not help while the rules cannot be read.
+no confirmation, and does not help while a context's rules cannot be read.
 """
 
 from __future__ import annotations

@@ -115,6 +115,7 @@ _KAFKA: Final = {
     "node-settings": "logctl.admin.remote.quorum_settings",
     "certificate": "logctl.admin.remote.renewal",
     "vote": "logctl.admin.remote.votes",
+    "rules": "logctl.admin.rules.shared_rules",
     "repair": "logctl.admin.tier.repair",
     "restore": "logctl.admin.tier.restore_run",
     "tier-stores": "logctl.admin.tier.settings",

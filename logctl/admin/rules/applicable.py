@@ -1,14 +1,44 @@
-"""Finds the contexts whose rules apply to a session. Every change imports this module, so it imports little."""
+"""Finds the sources of the rules that apply to a session. Every change imports this module, so it imports little."""
 
 from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
 
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import address_in, of_context
+from logctl.admin.sharing.topics import RULES_TOPIC, TEAM_TOPICS, discover_in, team_topics
 from logctl.client.connection.client import parse_addresses
 from logctl.client.connection.link import Address
-from logctl.common.errors import UsageError
-from logctl.common.folders import NoHome
+from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
+from logctl.common.folders import NoHome, state_home
+
+
+def has_rules_topic(session: Session) -> bool:
+    """Return whether the cluster has a topic with rules that the user may describe. Raises LogctlError."""
+    cluster = session.cluster
+    try:
+        return RULES_TOPIC in team_topics(cluster)
+    except (DeadlineExceeded, Unreachable):  # a slow broker must not lift the rules
+        return RULES_TOPIC in discover_in(cluster, cluster.refresh(session.deadline, TEAM_TOPICS))
+
+
+def rules_copy(cluster_id: str | None) -> Path:
+    """Return the path of this machine's copy of a cluster's rules. Raises NoHome."""
+    name = "".join(sign if sign.isalnum() or sign == "-" else "_" for sign in cluster_id or "")
+    return state_home() / f"rules-{name}.yaml"
+
+
+def has_rules_copy(cluster_id: str | None) -> bool:
+    with suppress(NoHome, OSError):
+        return rules_copy(cluster_id).exists()
+    return False
+
+
+def drop_rules_copy(cluster_id: str | None) -> None:
+    with suppress(NoHome, OSError):
+        rules_copy(cluster_id).unlink()
 
 
 def ruling_contexts(session: Session, cluster_id: str | None) -> list[contexts.Context]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, read_documents
@@ -44,10 +44,15 @@ def read_rules(path: str, *, checks_types: bool = False) -> SiteRules:
 
     Without `checks_types`, a condition that compares unlike types is accepted here and refuses only the changes that
     it has to judge. A file that earlier releases accepted thus does not block unrelated commands."""
+    return rules_in(read_documents(path), path, checks_types=checks_types)
+
+
+def rules_in(values: Iterable[Value], source: str, *, checks_types: bool) -> SiteRules:
+    """Do the same as `read_rules` for parsed documents. Rules can refer to no file, variable or secret."""
     rules = SiteRules([], [])
-    documents = [document.fields(_SECTIONS, restricting=_SECTIONS) for document in read_documents(path)]
+    documents = [document.fields(_SECTIONS, restricting=_SECTIONS) for document in values]
     if not any(documents):
-        raise UsageError(f"{path} is empty", "write `protected: []` for a file without rules")
+        raise UsageError(f"{source} is empty", "write `protected: []` for a file without rules")
     for sections in documents:
         if "protected" in sections:
             rules.protected.extend(map(_protected, sections["protected"].each()))

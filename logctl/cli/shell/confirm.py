@@ -11,6 +11,7 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral
 from logctl.admin.runner import ChangeRun, Confirmation, facts, guard_decision, refuse
+from logctl.admin.sharing.topics import TEAM_TOPICS, discover_in
 from logctl.cli.shell.output import as_table, note, terminal_width, warn
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import Declined, UsageError
@@ -60,7 +61,7 @@ def approved(question: str, on: str) -> bool:
 
 def check_allowed(session: Session, action: str, what: str, **arguments: str) -> None:
     """Raise Declined if the guard forbids a write that has no plan, such as producing records or committing offsets."""
-    session.cluster.refresh(session.deadline)
+    discover_in(session.cluster, session.cluster.refresh(session.deadline, TEAM_TOPICS))
     plan = Plan(what, steps=(Step(action, what, arguments),), cluster_id=session.cluster.cluster_id)
     refuse(guard_decision(session, plan, Confirmation(yes=True)))
 

@@ -87,7 +87,7 @@ Confirm = Annotated[
 ]
 OverrideRules = Annotated[
     str | None,
-    typer.Option("--override-rules", metavar="REASON", help="Break the context's rules; the journal keeps REASON."),
+    typer.Option("--override-rules", metavar="REASON", help="Break the site's rules; the journal keeps REASON."),
 ]
 Columns = Annotated[
     str | None, typer.Option("--columns", metavar="TITLE,...", help="Show only these columns, in this order.")

@@ -1,0 +1,76 @@
+"""Checks a plan against the rules of contexts and of its cluster. Without rules, little more is imported."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.changes.guard import RulesCheck, broken_rules_text
+from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.session import Session
+from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, ruling_contexts
+from logctl.client.deadline import Deadline
+from logctl.common.errors import OperationFailed, UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.rules.rules_file import SiteRules
+
+_CLIENT_ACTIONS: Final = ("record.", "group.read")
+
+
+def rules_check(session: Session, plan: Plan) -> RulesCheck:
+    """Check the plan against the rules as they are now, and warn of overridden rules."""
+    # The session's time may have run out while the operator read the preview.
+    session = session.until(Deadline(session.timeout_s, whole=session.deadline))
+    broken: list[str] = []
+    for context in ruling_contexts(session, plan.cluster_id):
+        from logctl.admin.rules.rules_file import read_rules
+
+        try:
+            rules = read_rules(context.rules_path)
+        except UsageError as error:
+            message = f"the rules of context {context.name} cannot be used: {error.message}"
+            return RulesCheck(fault=UsageError(message, error.hint))
+        broken += _broken(rules, plan, session)
+    if plan.cluster_id:
+        broken += _of_cluster(session, plan) if _reaches_broker(session, plan) else _of_copy(session, plan)
+    checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
+    if checked.broken and checked.override:
+        session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
+    return checked
+
+
+def _reaches_broker(session: Session, plan: Plan) -> bool:
+    """Return whether the change needs a broker anyway, or changes a service after a broker has answered."""
+    return not plan.wants.needs_no_broker or bool(plan.services and session.cluster.cluster_id)
+
+
+def _of_cluster(session: Session, plan: Plan) -> list[str]:
+    """Return the broken rules of the cluster. Unknown rules count as broken, except for their replacement and for
+    producing and consuming, which have no override."""
+    if not has_rules_topic(session):
+        drop_rules_copy(session.cluster.cluster_id)
+        return []
+    from logctl.admin.rules.published import published_rules
+
+    try:
+        rules = published_rules(session.cluster)
+    except OperationFailed as unknown:
+        if all(step.action.startswith(_CLIENT_ACTIONS) for step in plan.steps):
+            session.cluster.warn_operator(unknown.message)
+            return []
+        return [] if any(step.action == "rules.set" for step in plan.steps) else [unknown.message]
+    return _broken(rules, plan, session)
+
+
+def _of_copy(session: Session, plan: Plan) -> list[str]:
+    if not has_rules_copy(plan.cluster_id):
+        return []
+    from logctl.admin.rules.published import last_read_rules
+
+    return _broken(last_read_rules(plan.cluster_id), plan, session)
+
+
+def _broken(rules: SiteRules | None, plan: Plan, session: Session) -> list[str]:
+    from logctl.admin.rules.violations import broken_rules
+
+    return broken_rules(rules, plan, session) if rules else []
