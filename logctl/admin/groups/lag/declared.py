@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.contexts.declarations import DeclarationStore
+from logctl.admin.changes.team.declarations import DeclarationStore
 from logctl.common.errors import OperationFailed
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.contexts.declarations import DeclarationStore
+from logctl.admin.changes.team.declarations import DeclarationStore
 from logctl.admin.health.causes.model import KINDS, LEVELS, Cause, Level
 from logctl.admin.wording import listed
 from logctl.common.durations import parse_duration_s
