@@ -11,7 +11,7 @@ from logctl.api.values import OMITTED, Duration, Names, plain_value, selection
 
 
 class GroupDelays(Commands):
-    """The allowed delays of groups. They are stored on this machine, so a change needs no plan."""
+    """The allowed delays of groups. A shared cluster or this machine stores them, and a change needs no plan."""
 
     @hints_in_tracebacks()
     def list(self, groups: Names = OMITTED) -> Sequence[ListedDelay]:

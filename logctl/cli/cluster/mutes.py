@@ -1,4 +1,4 @@
-"""logctl cluster mute, unmute and mutes. They change a file on this machine, and never the cluster."""
+"""logctl cluster mute, unmute and mutes. A shared cluster keeps its mutes; other mutes are on this machine."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import typer
 
 from logctl.admin.health.causes.model import LEVELS, Level
 from logctl.admin.listings.columns import moment, plain
+from logctl.admin.listings.declarations import SCOPE_COLUMNS, DeclarationAuthor, DeclarationScope, scope_remark
 from logctl.admin.listings.listing import Listing, OfCluster, View
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
@@ -29,6 +30,8 @@ class ListedMute(TypedDict):
     severity: Annotated[Level, "the highest severity of the cause that the mute covers"]
     extent: Annotated[int, "the largest extent of the cause that the mute covers"]
     reason: str
+    scope: DeclarationScope
+    by: DeclarationAuthor
 
 
 MUTES: Final = Listing(
@@ -40,6 +43,7 @@ MUTES: Final = Listing(
         moment("UNTIL", "until_ms"),
         plain("REASON", "reason", prose=True),
         plain("EXTENT", "extent", number=True, wide=True),
+        *SCOPE_COLUMNS,
     ),
     also=OfCluster,
 )
@@ -61,9 +65,12 @@ def mute_command(
     ] = None,
     form: options.Output = Format.TABLE,
 ) -> None:
-    """Mute a cause of `cluster health` and the dashboard for a time, on this machine.
+    """Mute a cause of `cluster health` and the dashboard for a time.
 
     A muted cause is still counted, and is shown again if it becomes worse. Verdict and exit code do not change.
+    On a shared cluster the mute holds for the team, and otherwise on this machine.
+
+    Details:
     With -o, the new mutes are printed as by `logctl cluster mutes`.
 
     \b
@@ -72,7 +79,7 @@ def mute_command(
     """
     from logctl.admin.catalogue.read_registry import find_read
     from logctl.admin.groups.groups import group_names, unknown_group
-    from logctl.admin.health.causes.mutes import change_mutes, mute_duration_ms, mutes_for
+    from logctl.admin.health.causes.mutes import mute_duration_ms, mutes_at, mutes_for
 
     if up_to is not None and up_to not in LEVELS:
         raise UsageError(f"--up-to {up_to}: expected info, warning or critical")
@@ -87,14 +94,14 @@ def mute_command(
             raise unknown_group(group, groups)
         if group not in groups:
             session.front_end.warn(f"no group is named {group!r} yet; a mute takes a name, not a pattern")
-    change_mutes(health["name"], now_ms(), add=mutes)
+    items = [stored.item() for stored in mutes_at(now_ms()).add(session.cluster, mutes)]
     if form is Format.TABLE:
         duration = duration_text(duration_ms) or duration
         for mute in mutes:
-            remark = "" if mute.name in reported else "; this cause is not reported now"
+            remark = scope_remark(items[0]) + ("" if mute.name in reported else "; this cause is not reported now")
             output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")
     else:
-        output.show(MUTES.view([mute._asdict() for mute in mutes], cluster_id=health["name"]), form)
+        output.show(MUTES.view(items, cluster_id=health["name"]), form)
     if cause.startswith("group ") and not any(mute.name.startswith("group-losing-records ") for mute in mutes):
         session.front_end.note("a loss of the group's records is still shown; the key Z mutes it in the dashboard")
 
@@ -105,34 +112,35 @@ def unmute_command(
     cause: Annotated[str | None, typer.Argument(metavar="[CAUSE]", help=_CAUSE_HELP)] = None,
     everything: Annotated[bool, typer.Option("--all", help="End all mutes of the cluster.")] = False,
 ) -> None:
-    """End the mute of a cause.
+    """End the mute of a cause, on this machine and for the team.
 
     \b
     Example:
       logctl cluster unmute 'group nightly'
     """
-    from logctl.admin.health.causes.mutes import change_mutes, read_mutes
+    from logctl.admin.changes.team.declarations import identified_cluster
+    from logctl.admin.health.causes.mutes import mutes_at
 
     if everything == bool(cause):
         raise UsageError("give either a cause or --all", "`logctl cluster mutes` lists the muted causes")
-    cluster_id = session.cluster.refresh(session.deadline).cluster_id
-    names = [name for name in read_mutes(cluster_id, now_ms()) if everything or f" {cause} " in f" {name} "]
+    mutes = mutes_at(now_ms())
+    names = [name for name in mutes.read(identified_cluster(session)) if everything or f" {cause} " in f" {name} "]
+    mutes.remove(session.cluster, names)  # fails if the shared mutes are unknown
     if cause and not names:
         raise OperationFailed(f"{cause!r} is not muted", "`logctl cluster mutes` lists the muted causes")
-    change_mutes(cluster_id, now_ms(), remove=names)
     output.write("".join(f"unmuted '{neutral(name)}'\n" for name in names) or "no cause is muted\n")
 
 
 @reading(MUTES)
 def mutes_command(session: Session) -> View:
-    """List the causes that are muted for the cluster on this machine.
+    """List the causes that are muted for the cluster, by the team or on this machine.
 
     \b
     Example:
       logctl cluster mutes
     """
-    from logctl.admin.health.causes.mutes import read_mutes
+    from logctl.admin.changes.team.declarations import identified_cluster
+    from logctl.admin.health.causes.mutes import mutes_at
 
-    cluster_id = session.cluster.refresh(session.deadline).cluster_id
-    mutes = sorted(read_mutes(cluster_id, now_ms()).values())
-    return MUTES.view([mute._asdict() for mute in mutes], cluster_id=cluster_id)
+    mutes = mutes_at(now_ms()).stored(identified_cluster(session))
+    return MUTES.view([mute.item() for mute in mutes], cluster_id=session.cluster.cluster_id)

@@ -1,4 +1,4 @@
-"""logctl group delay. These commands change a file on this machine, and never the cluster."""
+"""logctl group delay. A shared cluster keeps the delays; those of other clusters are on this machine."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from logctl.admin.groups.lag.delay_commands import LISTED_DELAYS, list_delays, set_delay, unset_delay
+from logctl.admin.listings.declarations import scope_remark
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
@@ -36,7 +37,7 @@ def set_command(
     reason: Annotated[str, typer.Option("--reason", metavar="TEXT", help="A remark for the list of delays.")] = "",
     form: options.Output = Format.TABLE,
 ) -> None:
-    """Declare a group's allowed delay, on this machine.
+    """Declare a group's allowed delay: for the team on a shared cluster, otherwise on this machine.
 
     While its oldest unread record is younger, the group is ok instead of stalled, stopped or behind, also for --fail-on
     and alerts. With an older record, the group is at least behind.
@@ -47,7 +48,8 @@ def set_command(
     """
     item = set_delay(session, group, delay, reason)
     if form is Format.TABLE:
-        output.write(f"set the allowed delay of group {neutral(group)} to {duration_text(item['delay_ms'])}\n")
+        allowed = duration_text(item["delay_ms"])
+        output.write(f"set the allowed delay of group {neutral(group)} to {allowed}{scope_remark(item)}\n")
     else:
         output.show(LISTED_DELAYS.view([item], cluster_id=session.cluster.cluster_id), form)
 
@@ -71,7 +73,7 @@ def list_command(
         list[str] | None, typer.Argument(metavar="[GROUP]...", help="Group names or shell patterns. Default: all.")
     ] = None,
 ) -> View:
-    """List the allowed delays that are declared for the cluster on this machine.
+    """List the allowed delays of the cluster: those that the team shares, and those of this machine.
 
     \b
     Example:

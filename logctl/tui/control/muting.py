@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
+from logctl.admin.contexts.session import FrontEnd, Session
+from logctl.admin.listings.declarations import scope_remark
 from logctl.client.deadline import now_ms
-from logctl.common.errors import Declined
+from logctl.common.errors import Declined, LogctlError
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.cluster_state import ACTIVE, is_muted, state_of
 from logctl.tui.data.collect import Item
-from logctl.tui.data.sources import HEALTH
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
@@ -24,21 +26,37 @@ def mute_actions(incident: Item) -> Sequence[Action]:
 
 
 def _set_mute(dashboard: Dashboard, incident: Item, duration: str | None) -> None:
-    """Mute the incident's cause for the duration, or unmute it with None."""
-    from logctl.admin.health.causes.mutes import change_mutes, mute_duration_ms, mute_of
-
+    """Mute the incident's cause for the duration, or unmute it with None. A thread waits for the cluster."""
     app = cast("DashboardApp", dashboard)
     if app.cluster is None:
         raise Declined(app.refusal_of_changes)
-    cluster_id, name = app.store.fact(HEALTH.name, "name"), incident["cause_name"]
+    connect = app.cluster.connect
+
+    def store() -> None:
+        warnings: list[str] = []
+        try:
+            with connect(FrontEnd(warn=warnings.append)) as session:
+                done = _store_mute(session, incident, duration)
+        except LogctlError as error:
+            app.call_later(app.say_error, error)
+        else:
+            app.call_later(app.say, f"{done}: {'; '.join(warnings) or incident['title']}")
+        app.call_later(app.collector.read_now)
+
+    threading.Thread(target=store, name="mute", daemon=True).start()
+
+
+def _store_mute(session: Session, incident: Item, duration: str | None) -> str:
+    """Add or remove the mute, and return what was done. Raises LogctlError."""
+    from logctl.admin.changes.team.declarations import identified_cluster
+    from logctl.admin.health.causes.mutes import mute_duration_ms, mute_of, mutes_at
+
+    cluster, mutes, name = identified_cluster(session), mutes_at(now_ms()), incident["cause_name"]
     if duration is None:
-        change_mutes(cluster_id, now_ms(), remove=[name])
-        app.say(f"unmuted: {incident['title']}")
-    else:
-        mute = mute_of(incident, now_ms() + mute_duration_ms(duration))._replace(name=name)
-        change_mutes(cluster_id, now_ms(), add=[mute])
-        app.say(f"muted for {duration} (see :muted): {incident['title']}")
-    app.collector.read_now()
+        mutes.remove(cluster, [name])
+        return "unmuted"
+    [stored] = mutes.add(cluster, [mute_of(incident, now_ms() + mute_duration_ms(duration))._replace(name=name)])
+    return f"muted for {duration}{scope_remark(stored.item())} (see :muted)"
 
 
 def _ask_duration(dashboard: Dashboard, items: Sequence[Item]) -> None:

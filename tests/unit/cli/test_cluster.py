@@ -192,5 +192,5 @@ def test_an_allowed_delay_is_set_listed_and_removed(scripted: ScriptedCluster) -
     assert [logctl(scripted, "group", "delay", "set", *words).code for words in (("a*", "1h"), ("a", "0s"))] == [2, 2]
     assert "no group is named 'archive' yet" in logctl(scripted, "group", "delay", "set", "archive", "20m").err
     listed = document(logctl(scripted, "group", "delay", "list", "arch*", "-o", "json"))
-    assert listed["delays"] == [{"name": "archive", "delay_ms": 1_200_000, "reason": ""}]
+    assert listed["delays"] == [{"name": "archive", "delay_ms": 1_200_000, "reason": "", "scope": "local", "by": None}]
     assert [logctl(scripted, "group", "delay", "unset", "archive").code for _ in range(2)] == [0, 1]

@@ -22,7 +22,7 @@ class AllowedDelay(NamedTuple):
 
 def _parsed(entry: Mapping[str, Any]) -> AllowedDelay:
     delay = AllowedDelay(*(entry[field] for field in AllowedDelay._fields))
-    if tuple(map(type, delay)) != (str, int, str) or delay.delay_ms <= 0:
+    if tuple(map(type, delay)) != (str, int, str) or not 0 < delay.delay_ms < 2**63:
         raise ValueError(entry)
     return delay
 
@@ -33,7 +33,7 @@ DELAYS: Final = DeclarationStore("delays", _parsed)
 def allowed_delays(cluster: Cluster) -> Mapping[str, float]:
     """Return the allowed delays in seconds, by group. If they cannot be read, warn the operator and return none."""
     try:
-        return {name: delay.delay_ms / 1000 for name, delay in DELAYS.read(cluster.cluster_id).items()}
+        return {name: delay.delay_ms / 1000 for name, delay in DELAYS.read(cluster).items()}
     except OperationFailed as error:
         cluster.warn_operator(error.with_hint())
         return {}

@@ -56,10 +56,17 @@ def past_times_ms(present_ms: int) -> list[int]:
 
 
 class ClusterProbes:
-    """Reads from the cluster within a part of the time that is left for one sample."""
+    """Reads from the cluster within a part of the time that is left for one sample. `delays_s`: the allowed delays, if
+    the caller has read them."""
 
-    def __init__(self, cluster: Cluster, deadline: Deadline, ahead: ProbedAhead | None = None) -> None:
-        self._cluster, self._ahead = cluster, ahead
+    def __init__(
+        self,
+        cluster: Cluster,
+        deadline: Deadline,
+        ahead: ProbedAhead | None = None,
+        delays_s: Mapping[str, float] | None = None,
+    ) -> None:
+        self._cluster, self._ahead, self._delays_s = cluster, ahead, delays_s
         self.broker_count = len(cluster.brokers)
         self._limit = deadline.at_most(deadline.left_s * 0.75)
 
@@ -104,7 +111,7 @@ class ClusterProbes:
         return EarlierEnds(times_ms, known | ends_at(self._cluster, edges, times_ms, self._deadline))
 
     def allowed_delays(self) -> Mapping[str, float]:
-        return allowed_delays(self._cluster)
+        return allowed_delays(self._cluster) if self._delays_s is None else self._delays_s
 
     def consumer_quotas(self) -> list[Quota]:
         from logctl.admin.quotas.quotas import list_quotas

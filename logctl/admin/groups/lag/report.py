@@ -17,9 +17,11 @@ from logctl.admin.groups.lag.slow_brokers import BrokerWait
 from logctl.admin.groups.lag.trend import TREND_S
 from logctl.admin.groups.offset_expiry import ExpiryReader
 from logctl.admin.listings.listing import View
+from logctl.admin.sharing.topics import discover_ahead
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.client.reading import one_reading
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 
@@ -32,7 +34,7 @@ def lag_poller(
     times: bool | None,
     span_s: float | None,
     patience_s: float | None,
-    batch_jobs: Callable[[str | None, int], Collection[str]],
+    batch_jobs: Callable[[Cluster, int], Collection[str]],
 ) -> Callable[[Session], View]:
     """Return the function that reads a round. A short `span_s` or `patience_s` also shortens the time over which a lag
     must grow; a part of the span passes before the first commit and after the last."""
@@ -46,6 +48,8 @@ def lag_poller(
             monitor.read_meanwhile = expiry_reader.read_ahead
         if session.watched:
             broker_wait.connect(session.cluster, session.deadline)
+        if not monitor.looks:
+            discover_ahead(session.cluster, session.deadline)
         if topics and not monitor.looks:
             _check_topics(session, topics)
         if span_s is not None and not monitor.looks:
@@ -53,7 +57,7 @@ def lag_poller(
         else:
             with _no_collector(), one_reading(session.cluster, unless=session.watched):
                 lags = monitor.look(session.cluster, session.deadline, times)
-        monitor.batch_jobs = batch_jobs(lags.cluster_id, now_ms())
+        monitor.batch_jobs = batch_jobs(session.cluster, now_ms())
         if not session.watched and (limits.needs_samples or patience_s is not None):
             lags = sample_until_judged(session, monitor, lags, limits, times)
         elif session.on_terminal and span_s is None and not lags.failures:

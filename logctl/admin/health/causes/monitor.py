@@ -16,7 +16,7 @@ from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidenc
 from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.health.causes.hooks import BacklogFilter
 from logctl.admin.health.causes.model import Cause
-from logctl.admin.health.causes.mutes import read_mutes
+from logctl.admin.health.causes.mutes import mutes_at
 from logctl.admin.health.causes.producer_quota import QuotaReader
 from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
 from logctl.admin.health.causes.volumes import filling_volumes
@@ -97,7 +97,7 @@ class CauseMonitor:
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
         try:
-            evidence = evidence._replace(mutes=read_mutes(view.cluster_id, now_ms))
+            evidence = evidence._replace(mutes=mutes_at(now_ms).read(cluster))
         except LogctlError as error:
             session.front_end.warn(error.with_hint())
         earlier_ms = self.evidence.all_read_ms if self.evidence else None

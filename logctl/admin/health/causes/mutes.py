@@ -5,16 +5,18 @@ A mute changes only how a cause is shown: verdicts, exit codes and the gates of 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.team.declarations import DeclarationStore
 from logctl.admin.health.causes.model import KINDS, LEVELS, Cause, Level
 from logctl.admin.wording import listed
+from logctl.client.routing import Cluster
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError
 
 _LONGEST_DAYS: Final = 3650
+_YEAR_9000_MS: Final = 221_845_392_000_000
 _SAMPLED_KINDS: Final = ("group-stalled", "group-stopped", "group-falling-behind")
 
 
@@ -73,16 +75,16 @@ def with_mutes(causes: Iterable[Cause], mutes: Mapping[str, Mute]) -> list[Cause
     ]
 
 
-def read_mutes(cluster_id: str | None, now_ms: int) -> dict[str, Mute]:
-    """Return the cluster's mutes that are in force, by name. Raises OperationFailed if the file cannot be read."""
-    return {name: mute for name, mute in _STORE.read(cluster_id).items() if mute.until_ms > now_ms}
+def mutes_at(now_ms: int) -> DeclarationStore[Mute]:
+    """Return the store of the mutes that are in force at this time."""
+    return DeclarationStore("mutes", _parsed, lambda mute: mute.until_ms > now_ms)
 
 
-def batch_jobs(cluster_id: str | None, now_ms: int) -> set[str]:
+def batch_jobs(cluster: Cluster, now_ms: int) -> set[str]:
     """Return the groups whose times without members are declared as usual. If the mutes cannot be read, which
     `cluster health` reports, no group is."""
     try:
-        return batch_jobs_in(read_mutes(cluster_id, now_ms))
+        return batch_jobs_in(mutes_at(now_ms).read(cluster))
     except OperationFailed:
         return set()
 
@@ -96,18 +98,10 @@ def batch_jobs_in(mutes: Mapping[str, Mute]) -> set[str]:
     }
 
 
-def change_mutes(
-    cluster_id: str | None, now_ms: int, *, add: Iterable[Mute] = (), remove: Collection[str] = ()
-) -> None:
-    """Add and remove mutes of the cluster, and drop all expired mutes. Raises LogctlError."""
-    _STORE.change(cluster_id, add=add, remove=remove, is_in_force=lambda mute: mute.until_ms > now_ms)
-
-
 def _parsed(entry: Mapping[str, Any]) -> Mute:
     mute = Mute(*(entry[field] for field in Mute._fields))
     if tuple(map(type, mute)) != (str, int, str, int, str) or mute.severity not in LEVELS:
         raise ValueError(entry)
+    if mute.until_ms > _YEAR_9000_MS:  # a listing could not show the date
+        raise ValueError(entry)
     return mute
-
-
-_STORE: Final = DeclarationStore("mutes", _parsed)

@@ -128,7 +128,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     ),
     "logctl_health_mute": (
         ("cause", "severity"),
-        "Always 1, for each cause that is muted on the exporter's machine. Muted findings are still counted.",
+        "Always 1, for each mute of the team or of the exporter's machine. Muted findings are still counted.",
     ),
     "logctl_health_partitions": (("check",), "Number of partitions in which the health check found a problem."),
     "logctl_exporter_up": ((), "1 if the cluster answered the exporter's latest poll, else 0."),

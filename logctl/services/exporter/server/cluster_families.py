@@ -4,19 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.health.causes.mutes import read_mutes
+from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.findings import FindingSeverity
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.admin.topics.sizes import sum_up
 from logctl.client.admin.log_dirs import Directories
 from logctl.client.admin.partition_offsets import Edges
-from logctl.client.deadline import now_ms
 from logctl.client.routing import Metadata
-from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.common.metrics.process import build_labels
@@ -95,7 +92,7 @@ def size_families(topics: Mapping[str, Topic], view: ClusterView, lines: Partiti
     return [partitions, leaders, replicas, brokers, total, usable]
 
 
-def health_families(health: TimedHealth, others: Iterable[Family]) -> list[Family]:
+def health_families(health: TimedHealth, others: Iterable[Family], muted: Iterable[Mute]) -> list[Family]:
     """Return the health metrics. A check that could not run may hide a fault, so "healthy" needs all checks.
     `others`: the other metrics of the reading, which name the groups that lose records."""
     findings = health.report.findings
@@ -128,7 +125,6 @@ def health_families(health: TimedHealth, others: Iterable[Family]) -> list[Famil
         if node.build is not None:
             builds.add(1, node_id, *build_labels(node.build))
     mutes = family("logctl_health_mute")
-    with suppress(LogctlError):  # a file that cannot be read mutes nothing
-        for mute in read_mutes(health.report.view.cluster_id, now_ms()).values():
-            mutes.add(1, mute.name, mute.severity)
+    for mute in muted:
+        mutes.add(1, mute.name, mute.severity)
     return [verdict, by_check, by_subject, partitions, builds, mutes]

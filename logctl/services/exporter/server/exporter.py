@@ -55,7 +55,7 @@ class ClusterExporter:
         if reading.metadata is not None:
             fetched_bytes = sampled_total_bytes(reading.metadata.cluster_id)
             found.append(family("logctl_exporter_fetched_bytes_total").add(fetched_bytes))
-            found.append(delay_family(reading.metadata.cluster_id))
+            found.append(delay_family(reading.delays_s))
             found += broker_families(reading.metadata) + self._topic_families
             found += offset_families(reading.topics, reading.ends, lines)
         if reading.commits is not None:
@@ -66,7 +66,7 @@ class ClusterExporter:
                 self._size_families = size_families(reading.topics, reading.health.report.view, lines)
             found += self._size_families
         if reading.health is not None and HEALTH in reading.parts:
-            found += health_families(reading.health, found)
+            found += health_families(reading.health, found, reading.mutes.values())
         return found
 
     def _group_families(self, reading: ClusterReading, commits: GroupCommits) -> list[Family]:

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from itertools import groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.declared import DELAYS
 from logctl.admin.groups.lag.listing import waits_without_offset_s
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.client.admin.group_kinds import Group
-from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family
@@ -54,11 +51,10 @@ def member_families(groups: Mapping[str, Group]) -> list[Family]:
     return [members, states, clients]
 
 
-def delay_family(cluster_id: str | None) -> Family:
+def delay_family(delays_s: Mapping[str, float]) -> Family:
     delays = family("logctl_consumergroup_allowed_delay_seconds")
-    with suppress(LogctlError):  # a file that cannot be read allows no delay
-        for name, delay in sorted(DELAYS.read(cluster_id).items()):
-            delays.add(delay.delay_ms / 1000, name)
+    for name, delay_s in delays_s.items():
+        delays.add(delay_s, name)
     return delays
 
 

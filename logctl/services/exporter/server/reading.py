@@ -5,7 +5,8 @@ Theory of operation
 The metadata comes first; without it nothing else is read. Committed offsets are read before the ends of partitions, so
 that a lag is never too small. The health checks run meanwhile. Each of the three has its own connections and thread,
 and each step gets a share of the time, so a broker that hangs costs only the values that it holds. A part that fails
-leaves its field empty and its errors in `failures`; nothing of an earlier reading takes its place.
+leaves its field empty and its errors in `failures`; nothing of an earlier reading takes its place. Only the mutes
+and allowed delays stay as they were, so that a slow broker does not raise the alerts that they hold back.
 """
 
 from __future__ import annotations
@@ -21,15 +22,17 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.declared import allowed_delays
 from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.reading import with_losses_checked
 from logctl.admin.health.causes.evidence import RetentionRules
-from logctl.admin.health.causes.mutes import batch_jobs
+from logctl.admin.health.causes.mutes import Mute, batch_jobs_in, mutes_at
 from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.nodes.cluster_view import unanswered
+from logctl.admin.sharing.topics import STATE_TOPIC, discover_in, team_topics
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
@@ -43,6 +46,7 @@ from logctl.services.exporter.server.worker import ClusterWorker, PendingRead
 T = TypeVar("T")
 
 _METADATA_SHARE: Final = 0.75
+_DECLARATIONS_SHARE: Final = 0.2
 _GROUPS_SHARE: Final = 0.6
 """Of the time that is left when the step begins."""
 
@@ -66,6 +70,8 @@ class ClusterReading:
     judged: Sequence[JudgedGroup] = ()
     retention: Mapping[str, RetentionRules] = field(default_factory=dict)
     health: TimedHealth | None = None
+    mutes: Mapping[str, Mute] = field(default_factory=dict)
+    delays_s: Mapping[str, float] = field(default_factory=dict)
     failures: dict[str, list[LogctlError]] = field(default_factory=dict)
 
     def note(self, part: str, failures: Mapping[str, LogctlError]) -> None:
@@ -96,14 +102,15 @@ class ClusterReader:
         self._scope = scope
         self._context = connection_settings.context
         self._exits = ExitStack()
-        sessions = [self._exits.enter_context(session_with(connection_settings, target, 0.0)) for _ in range(3)]
+        sessions = [self._exits.enter_context(session_with(connection_settings, target, 0.0)) for _ in range(4)]
         self._workers = [ClusterWorker(session.cluster) for session in sessions]
-        self._topic_worker, self._group_worker, self._health_worker = self._workers
+        self._topic_worker, self._group_worker, self._team_worker, self._health_worker = self._workers
         self._health_session = sessions[-1]
         self._groups = LagMonitor(GroupSelection(), fetch_limit=scope.fetch_limit)
         self._groups.is_watcher = is_watcher
         self._health = HealthReader(scope.parts)
         self._topics: Mapping[str, Topic] = {}
+        self._declared: tuple[Mapping[str, Mute], Mapping[str, float]] = {}, {}
 
     def __enter__(self) -> ClusterReader:
         return self
@@ -122,6 +129,7 @@ class ClusterReader:
             reading.metadata = metadata
             reading.topics = {name: self._topics[name] for name in sorted(self._topics) if accepts(name)}
             reading.note(METADATA, {name: error for name, error in refused.items() if accepts(name)})
+            self._read_declarations(reading, deadline)
         if reading.metadata is None:
             self._health.forget()
         elif HEALTH in reading.parts or SIZES in reading.parts:
@@ -139,7 +147,15 @@ class ClusterReader:
         metadata = checked_metadata(cluster, self._context, None, deadline)
         topics, refused = topics_of(cluster, metadata)
         _forget_deleted(cluster, topics)
+        discover_in(cluster, metadata)
         return metadata, topics, refused
+
+    def _read_declarations(self, reading: ClusterReading, deadline: Deadline) -> None:
+        """Add the mutes and delays. Only a shared cluster is asked, by a worker that no other part waits for."""
+        worker = self._team_worker if STATE_TOPIC in self._topics else self._topic_worker
+        with suppress(LogctlError):
+            self._declared = worker.run(_declarations, deadline.left_s * _DECLARATIONS_SHARE)
+        reading.mutes, reading.delays_s = self._declared
 
     def _read_with_health(self, reading: ClusterReading, metadata: Metadata, deadline: Deadline) -> None:
         pending: PendingRead[TimedHealth] | None = None
@@ -205,9 +221,12 @@ class ClusterReader:
         self._groups.add(sample, at_s, now_ms())
         with suppress(LogctlError):  # as for a failure of a single probe
             self._group_worker.run(
-                lambda cluster, limit: self._groups.probe(sample, ClusterProbes(cluster, limit)), deadline.left_s
+                lambda cluster, limit: self._groups.probe(
+                    sample, ClusterProbes(cluster, limit, None, reading.delays_s)
+                ),
+                deadline.left_s,
             )
-        self._groups.batch_jobs = batch_jobs(reading.metadata.cluster_id if reading.metadata else None, now_ms())
+        self._groups.batch_jobs = batch_jobs_in(reading.mutes)
         reading.judged = [self._groups.judge(lag) for lag in sample]
 
     def _pruned(self, work: Callable[[Cluster, Deadline], T]) -> Callable[[Cluster, Deadline], T]:
@@ -216,6 +235,14 @@ class ClusterReader:
             return work(cluster, deadline)
 
         return run
+
+
+def _declarations(cluster: Cluster, deadline: Deadline) -> tuple[Mapping[str, Mute], Mapping[str, float]]:
+    team_topics(cluster)  # raises for a silent cluster, which would count as not shared
+    mutes: Mapping[str, Mute] = {}
+    with suppress(LogctlError):  # a file that cannot be read mutes nothing
+        mutes = mutes_at(now_ms()).read(cluster)
+    return mutes, allowed_delays(cluster)
 
 
 def checked_metadata(

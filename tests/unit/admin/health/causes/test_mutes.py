@@ -3,7 +3,9 @@
 import pytest
 from support.fakes.cluster_views import SOUND, WITHOUT_2, causes, topic
 
-from logctl.admin.health.causes.mutes import Mute, change_mutes, mutes_for, read_mutes
+from logctl.admin.health.causes.mutes import Mute, mutes_at, mutes_for
+from logctl.admin.sharing.topics import discover_in
+from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import OperationFailed
 
 LAGGING = SOUND._replace(topics=topic("a", isr=(1, 2)))
@@ -30,19 +32,26 @@ def test_a_mute_does_not_cover_a_cause_that_has_become_worse(subject, view, wors
         assert (cause["name"], cause["muted_until_ms"]) == (mute.name, until_ms)
 
 
+def unshared(cluster_id):
+    cluster = Cluster(None)
+    cluster.cluster_id = cluster_id
+    discover_in(cluster, Metadata(cluster_id, 1, {}, []))
+    return cluster
+
+
 def test_a_mute_belongs_to_one_cluster_and_expires():
-    change_mutes("a", 0, add=[Mute("short", 10), Mute("long", 20)])
-    change_mutes("b", 0, remove=["long"])
-    assert [list(read_mutes("a", now_ms)) for now_ms in (9, 10, 20)] == [["short", "long"], ["long"], []]
-    assert read_mutes("b", 0) == {}
+    mutes_at(0).add(unshared("a"), [Mute("short", 10), Mute("long", 20)])
+    mutes_at(0).remove(unshared("b"), ["long"])
+    assert [list(mutes_at(now_ms).read(unshared("a"))) for now_ms in (9, 10, 20)] == [["long", "short"], ["long"], []]
+    assert mutes_at(0).read(unshared("b")) == {}
 
 
 @pytest.mark.parametrize("content", ["", "[]", '{"a": 1}', '{"a": [{}]}', '{"a": ["x"]}'])
 def test_a_damaged_file_is_reported_and_kept(tmp_path, content):
-    change_mutes("a", 0)
+    mutes_at(0).add(unshared("a"), [])
     (path := tmp_path / "logctl" / "mutes.json").write_text(content)
     with pytest.raises(OperationFailed, match="the file is damaged"):
-        change_mutes("a", 0, add=[Mute("name", 10)])
+        mutes_at(0).add(unshared("a"), [Mute("name", 10)])
     assert path.read_text() == content
 
 
