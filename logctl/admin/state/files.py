@@ -13,6 +13,7 @@
         configs: {retention.ms: 86400000}
     acls:
       - {principal: 'User:payments-app', operation: [read, describe], resource_type: topic, resource_name: payments-in}
+      - {preset: producer, principal: 'User:payments-web', topic: payments-in}
     quotas:
       - {user: payments-app, limits: {producer_byte_rate: 10MiB}}
     users:
@@ -37,6 +38,7 @@ from logctl.admin.acls.rules import Rule, pattern_meant, word_from
 from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.plugins import declaration, plugins
 from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
+from logctl.admin.state.acl_presets import preset_rules
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, tool_of
 from logctl.admin.state.hooks import StateFormat
@@ -79,12 +81,16 @@ class DeclaredQuota(NamedTuple):
 
 
 class Item(NamedTuple):
-    """One declared thing. `wanted`: the declaration, whose text is its name. `where`: 'topics.yaml:7'."""
+    """One declared thing. `wanted`: the declaration, whose text is its name. `entry`: its place in a file."""
 
     kind: str
     wanted: object
     owner: str
-    where: str
+    entry: Value
+
+    @property
+    def where(self) -> str:
+        return self.entry.where
 
     def __str__(self) -> str:
         return f"{noun_of(self.kind)} {self.wanted}"
@@ -278,28 +284,38 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declar
         if tool := tool_of(document):
             for topic, position in foreign.read(document):
                 _checked(position, CreateTopic(topic.name))
-                items.append(Item("topics", topic, tool, position.where))
+                items.append(Item("topics", topic, tool, position))
                 scopes.setdefault(tool, [])
             continue
         fields = document.fields((*_FIELDS, "parameters"), required=("owner",))
         owner = fields["owner"].text()
         scopes.setdefault(owner, []).append(_scope(fields["scope"]) if "scope" in fields else OwnerScope({}))
-        items += [Item(kind, wanted, owner, where) for kind, wanted, where in _items(fields)]
+        items += [Item(kind, wanted, owner, entry) for kind, wanted, entry in _items(fields)]
         sections.update((owner, kind) for kind in KINDS if kind in fields)
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
-    declared = Declared(tuple(items), owners, tuple(files), frozenset(sections), foreign.warnings)
+    declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
     _refuse_conflicts(declared)
     return declared
 
 
-def _items(fields: dict[str, Value]) -> Iterator[tuple[str, object, str]]:
+def _items(fields: dict[str, Value]) -> Iterator[tuple[str, object, Value]]:
     """Yield kind, declaration and position of all that a document declares, the sections that are no lists first."""
     readers: dict[str, Any] = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
     for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
         if kind in fields:
             read = readers.get(kind) or declaration(SECTIONS[kind].module, StateFormat).readers[kind]
             for entry in fields[kind].each() if kind in KINDS else [fields[kind]]:
-                yield from ((kind, wanted, entry.where) for wanted in read(entry))
+                yield from ((kind, wanted, entry) for wanted in read(entry))
+
+
+def _without_overlaps(items: Sequence[Item]) -> Iterator[Item]:
+    """Yield an owner's ACL once if a preset includes it: a producer and a consumer both describe their topic."""
+    of_presets = {(item.owner, item.wanted): item for item in items if item.kind == "acls" and _is_preset(item.entry)}
+    return (item for item in items if item.kind != "acls" or of_presets.get((item.owner, item.wanted), item) is item)
+
+
+def _is_preset(entry: Value) -> bool:
+    return "preset" in entry.pairs()
 
 
 def _refuse_conflicts(declared: Declared) -> None:
@@ -370,6 +386,8 @@ def _topics(value: Value) -> list[DeclaredTopic]:
 
 
 def _rules(value: Value) -> list[Rule]:
+    if _is_preset(value):
+        return preset_rules(value)
     required = ("principal", "resource_type", "operation")
     fields = value.fields((*Rule._fields, "name"), required, restricting=("host", "permission"))
     kind = _word(fields["resource_type"], "resource type")

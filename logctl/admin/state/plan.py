@@ -414,7 +414,7 @@ def _declared_rules(declared: Declared) -> list[Rule]:
 
 def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
     part = empty_kind_plan()
-    wanted = _declared_rules(declared)
+    wanted = dict.fromkeys(_declared_rules(declared))
     if wanted:
         part.given.append(grant := acls.Grant(tuple(wanted)).plan(snapshot))
         part.warnings.extend(() if grant.steps else grant.warnings)
@@ -516,7 +516,7 @@ def _logins(wanted: DeclaredUser, missing: list[str], user: User | None, snapsho
 def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot, set_passwords: bool) -> None:
     """Plan the replacement of existing credentials. A cluster reports their iterations, but not their passwords."""
     seen, uncompared = users.users_seen(snapshot), []
-    for _, wanted, _, where in declared.items:
+    for _, wanted, _, entry in declared.items:
         if not isinstance(wanted, DeclaredUser) or wanted.name not in seen:
             continue
         stored = seen[wanted.name].mechanisms
@@ -525,7 +525,9 @@ def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot,
         if wanted.password is None:
             if has_drifted or set_passwords:
                 what = f"{wanted.iterations} iterations" if has_drifted else "a new password"
-                part.unverified.append(f"{where}: user {wanted.name} cannot get {what} without `password: env:NAME`")
+                part.unverified.append(
+                    f"{entry.where}: user {wanted.name} cannot get {what} without `password: env:NAME`"
+                )
         elif has_drifted or set_passwords:
             warning = f"clients of user {wanted.name} fail at their next login unless they use the declared password"
             for mechanism, count in managed.items():
