@@ -260,10 +260,12 @@ def _below(group: Any, path: tuple[str, ...]) -> Iterator[Command]:
 
 
 def schemas() -> dict[str, str]:
-    """File name -> the JSON schema of what that command prints with -o json, and that of a playbook's file."""
+    """File name -> the JSON schema of what that command prints with -o json, and those of playbooks and state files."""
     from tools.playbook_schema import playbook_schema
+    from tools.state_schema import state_schema
 
-    return {"playbook.json": json.dumps(playbook_schema(), indent=2) + "\n"} | {
+    of_files = {"playbook.json": playbook_schema(), "state-file.json": state_schema()}
+    return {name: json.dumps(schema, indent=2) + "\n" for name, schema in of_files.items()} | {
         one.schema_file: json.dumps(schema_of(one.listing), indent=2) + "\n"
         for one in [*commands(), *replaced_commands()]
         if one.listing is not None

@@ -30,7 +30,7 @@ def playbook_schema() -> dict[str, Any]:
         "properties": {
             "name": {"type": "string", "pattern": "^[a-z][a-z0-9-]*$"},
             "description": _TEXT,
-            "parameters": {"type": "object", "additionalProperties": _parameter()},
+            "parameters": {"type": "object", "additionalProperties": parameter_schema()},
             "contexts": _texts("Shell patterns of the contexts in which the playbook may run."),
             "steps": _STEPS,
         },
@@ -42,7 +42,7 @@ def _texts(description: str) -> dict[str, Any]:
     return {"type": ["string", "array"], "items": _TEXT, "description": description}
 
 
-def _parameter() -> dict[str, Any]:
+def parameter_schema() -> dict[str, Any]:
     return {
         "type": "object",
         "required": ["type", "description"],
