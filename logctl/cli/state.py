@@ -1,4 +1,4 @@
-"""logctl state: what a cluster shall hold, in files: export, plan, apply."""
+"""logctl state: what a cluster shall hold, in files: export, lint, plan, apply."""
 
 from __future__ import annotations
 
@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING, Annotated, cast
 import typer
 
 from logctl.admin.changes.registry import find
+from logctl.admin.listings.listing import View
+from logctl.admin.state.lint_listing import LINT_FINDINGS, lint_view
 from logctl.cli.shell import output
-from logctl.cli.shell.command import add_group, cluster_command
+from logctl.cli.shell.command import add_group, cluster_command, local_listing
 from logctl.cli.shell.documents import DocumentForm, write_document
+from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Output, Verbose
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
@@ -32,7 +35,9 @@ Connectors = Annotated[
 def register(app: typer.Typer) -> None:
     """Add `logctl state`."""
     help_text = "Export topics, ACLs, quotas, users, schemas and connectors to files, and apply such files."
-    add_changes(add_group(app, "state", help_text, export=export_command, plan=plan_command), "state")
+    add_changes(
+        add_group(app, "state", help_text, export=export_command, lint=lint_command, plan=plan_command), "state"
+    )
 
 
 @cluster_command
@@ -107,6 +112,33 @@ def _print_export(exported: Exported, form: Format) -> None:
                 output.warn(error.message)
         raise exported.denial
     output.finish(exported.failures)
+
+
+@local_listing(LINT_FINDINGS)
+@with_arguments_of("state", "apply", ("files", "parameters"))
+def lint_command(
+    session: None,
+    declared: Arguments,
+    rules: Annotated[
+        str | None, typer.Option("--rules", metavar="FILE", help="Also check the declared topics against these rules.")
+    ] = None,
+) -> View:
+    """Check state files without a cluster and without secrets.
+
+    Reports errors with file and line, and names the rules that only `state plan` can decide. Exits with 2 for an error,
+    and otherwise with 5 for a broken rule.
+
+    \b
+    Example:
+      logctl state lint state/ --rules rules.yaml
+    """
+    from logctl.admin.state.lint import lint_state
+
+    operation = cast("ApplyFiles", find("state", "apply").operation(declared))
+    findings = lint_state(operation.paths, rules, operation.parameters)
+    kinds = {finding["kind"] for finding in findings}
+    code = Exit.USAGE if "error" in kinds else Exit.DECLINED if "broken-rule" in kinds else Exit.DONE
+    return lint_view(findings)._replace(code=code)
 
 
 @cluster_command

@@ -66,6 +66,23 @@ class TopicCondition(NamedTuple):
             if unknown := [name for name in names if name not in after]:
                 return f"cannot be checked, because the cluster does not report its {', '.join(unknown)}"
             return f"cannot be checked ({error.message})"
+        return self._values_text(after)
+
+    def judge_declared(self, topic: TopicValues) -> tuple[str, list[str]]:
+        """Judge a new topic whose defaults are unknown. Returns the objection, or else the missing values that the
+        decision needs; both are empty if the topic is allowed."""
+        try:
+            is_selected = self.when is None or _holds_as_declared(self.when, topic)
+            if is_selected is False or (is_met := _holds_as_declared(self.require, topic)):
+                return "", []
+        except LogctlError as error:
+            return f"cannot be checked ({error.message})", []
+        if is_selected and is_met is False:
+            return self._values_text(topic), []
+        open_parts = (part for part, result in ((self.when, is_selected), (self.require, is_met)) if result is None)
+        return "", sorted({name for part in open_parts if part for name in _missing(part, topic)})
+
+    def _values_text(self, after: TopicValues) -> str:
         shown = [
             _value_text(name, after[name]) for name in _inputs(self.require.text, {}) if name in after.keys() - {"name"}
         ]
@@ -115,6 +132,29 @@ def _holds(condition: Expression, topic: TopicValues) -> bool:
     fields = {name: topic[name] for name in _SAMPLE if name in topic}
     fields |= {field: _typed(field, configs[name]) for field, name in _SETTING_FIELDS.items() if name in configs}
     return condition.truth({"topic": {"tiered": False, **fields, "configs": configs}})
+
+
+def _holds_as_declared(condition: Expression, topic: TopicValues) -> bool | None:
+    """Return whether the condition holds whatever the missing values are; None if they may decide."""
+    results: list[bool | None] = []
+    for clause in _clauses(condition.text):
+        missing = _missing(clause, topic)
+        sees_absence = "configs" in missing or (missing and "has" in _TOKEN.findall(clause.text))
+        try:
+            results.append(None if sees_absence else _holds(clause, topic))
+        except LogctlError:
+            if not missing and None not in results:
+                raise
+            results.append(None)
+        if results[-1] is False:
+            return False
+    return None if None in results else True
+
+
+def _missing(condition: Expression, topic: TopicValues) -> list[str]:
+    """Return the values that the condition reads and the topic lacks; 'configs' if it may read any setting."""
+    reads_any = _TOKEN.findall(condition.text).count("configs") > len(_SETTING.findall(condition.text))
+    return [name for name in _inputs(condition.text, {}) if name not in topic] + ["configs"] * reads_any
 
 
 def _typed(field: str, text: str) -> object:

@@ -29,8 +29,8 @@ two owners of one thing would undo each other's changes again and again. All the
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -57,6 +57,10 @@ KINDS: Final = ("topics", "acls", "quotas", "users", *(name for name, section in
 """The sections that are lists, and that a scope can name."""
 _CALLED: Final = {"topics": "topic", "acls": "ACL", "quotas": "quota", "users": "user"}
 _FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", *KINDS, *SECTIONS)))
+
+
+Attempt = Callable[[], AbstractContextManager[None]]
+"""Encloses the reading of a file, a document or an entry. If it suppresses a UsageError, only that part is left out."""
 
 
 class DeclaredUser(NamedTuple):
@@ -193,14 +197,20 @@ def thing_of(wanted: object) -> Rule | str:
 # -- reading -----------------------------------------------------------------------------------------------------------
 
 
-def load_state(paths: Sequence[str], *, deletes: bool = False, parameters: Mapping[str, Any] | None = None) -> Declared:
+def load_state(
+    paths: Sequence[str],
+    *,
+    deletes: bool = False,
+    parameters: Mapping[str, Any] | None = None,
+    attempt: Attempt = nullcontext,
+) -> Declared:
     """What the files (and those in the folders) declare. `deletes`: undeclared resources are to be deleted. Raises
     UsageError that names file, line and field."""
     files = files_of(paths)
-    documents = list(_documents(files, parameters or {}))
+    documents = list(_documents(files, parameters or {}, attempt))
     if deletes:
         _refuse_valueless_sections(documents)
-    declared = declared_in(documents, files)
+    declared = declared_in(documents, files, attempt)
     if unread := _in_subfolders(paths, files, parameters or {}, deletes):
         warning = f"subfolders are not read: {listed(list(unread))}; to apply these files, name their folders too"
         items = [item for items in unread.values() for item in items if deletes]
@@ -243,22 +253,28 @@ def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[
         return []
 
 
-def _documents(files: Sequence[str], given: Mapping[str, Any], *, allows_unknown: bool = False) -> Iterator[Value]:
+def _documents(
+    files: Sequence[str], given: Mapping[str, Any], attempt: Attempt = nullcontext, *, allows_unknown: bool = False
+) -> Iterator[Value]:
     """Yield the documents of the files. Only a file with a section `parameters` has expressions."""
-    by_file = {file: read_documents(file) for file in files}
-    sections = {
-        file: [section for document in documents if (section := document.pairs().get("parameters"))]
-        for file, documents in by_file.items()
-    }
-    known = {name for file in files for section in sections[file] for name in section.pairs()}
-    if not allows_unknown and (unknown := given.keys() - known):
+    by_file: dict[str, list[Value]] = {}
+    sections: dict[str, list[Value]] = {}
+    known: set[str] = set()
+    for file in files:
+        with attempt():
+            documents = read_documents(file)
+            sections[file] = [section for document in documents if (section := document.pairs().get("parameters"))]
+            known.update(name for section in sections[file] for name in section.pairs())
+            by_file[file] = documents
+    if not allows_unknown and len(by_file) == len(files) and (unknown := given.keys() - known):
         hint = f"valid parameters: {', '.join(sorted(known))}" if known else "declare the name under `parameters`"
         raise UsageError(f"no state file has the parameter {min(unknown)}", hint)
     for file, documents in by_file.items():
         if sections[file]:
             from logctl.admin.state.parameters import with_parameters
 
-            yield from with_parameters(documents, sections[file], given)
+            with attempt():
+                yield from with_parameters(documents, sections[file], given)
         else:
             yield from documents
 
@@ -274,7 +290,7 @@ def _refuse_valueless_sections(documents: Iterable[Value]) -> None:
                 )
 
 
-def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declared:
+def declared_in(documents: Iterable[Value], files: Sequence[str] = (), attempt: Attempt = nullcontext) -> Declared:
     """What the documents declare together. Raises UsageError."""
     items: list[Item] = []
     scopes: dict[str, list[OwnerScope]] = {}
@@ -282,30 +298,37 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declar
     foreign = ForeignTopics()
     for document in documents:
         if tool := tool_of(document):
-            for topic, position in foreign.read(document):
-                _checked(position, CreateTopic(topic.name))
-                items.append(Item("topics", topic, tool, position))
-                scopes.setdefault(tool, [])
+            with attempt():
+                for topic, position in foreign.read(document):
+                    _checked(position, CreateTopic(topic.name))
+                    items.append(Item("topics", topic, tool, position))
+                    scopes.setdefault(tool, [])
             continue
-        fields = document.fields((*_FIELDS, "parameters"), required=("owner",))
-        owner = fields["owner"].text()
-        scopes.setdefault(owner, []).append(_scope(fields["scope"]) if "scope" in fields else OwnerScope({}))
-        items += [Item(kind, wanted, owner, entry) for kind, wanted, entry in _items(fields)]
+        fields = {name: value for name, value in document.pairs().items() if not value.is_null}
+        with attempt():
+            document.fields((*_FIELDS, "parameters"))
+        owner, scope = document.file, OwnerScope({})
+        with attempt():
+            owner = document.fields(document.pairs(), required=("owner",))["owner"].text()
+            scope = _scope(fields["scope"]) if "scope" in fields else scope
+        scopes.setdefault(owner, []).append(scope)
+        for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
+            with attempt():
+                items += _items(kind, fields[kind], owner, attempt) if kind in fields else ()
         sections.update((owner, kind) for kind in KINDS if kind in fields)
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
     declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
-    _refuse_conflicts(declared)
+    _refuse_conflicts(declared, attempt)
     return declared
 
 
-def _items(fields: dict[str, Value]) -> Iterator[tuple[str, object, Value]]:
-    """Yield kind, declaration and position of all that a document declares, the sections that are no lists first."""
+def _items(kind: str, section: Value, owner: str, attempt: Attempt) -> Iterator[Item]:
+    """Yield what a section declares."""
     readers: dict[str, Any] = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
-    for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
-        if kind in fields:
-            read = readers.get(kind) or declaration(SECTIONS[kind].module, StateFormat).readers[kind]
-            for entry in fields[kind].each() if kind in KINDS else [fields[kind]]:
-                yield from ((kind, wanted, entry) for wanted in read(entry))
+    read = readers.get(kind) or declaration(SECTIONS[kind].module, StateFormat).readers[kind]
+    for entry in section.each() if kind in KINDS else [section]:
+        with attempt():
+            yield from (Item(kind, wanted, owner, entry) for wanted in read(entry))
 
 
 def _without_overlaps(items: Sequence[Item]) -> Iterator[Item]:
@@ -318,35 +341,39 @@ def _is_preset(entry: Value) -> bool:
     return "preset" in entry.pairs()
 
 
-def _refuse_conflicts(declared: Declared) -> None:
+def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
     first: dict[tuple[str, str], Item] = {}
     owners = {owner.name: owner for owner in declared.owners}
     for item in declared.items:
         if isinstance(item.wanted, DeclaredTopic) and item.wanted.is_skipped:
             continue
-        before = first.setdefault((item.kind, str(item.wanted)), item)
-        if before is not item:
-            twice = f"declared twice; first in {before.where}"
-            if before.owner != item.owner:
-                twice = f"declared in the state files of two owners: {before.owner} ({before.where}) and {item.owner}"
-            raise UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
-        thing, owner = thing_of(item.wanted), owners[item.owner]
-        if owner.limits(item.kind) and not owner.covers(item.kind, thing):
-            declared.scope_warnings(item.kind, ())  # a regular expression would be the cause
+        with attempt():
+            _refuse_conflict(declared, item, first.setdefault((item.kind, str(item.wanted)), item), owners[item.owner])
+
+
+def _refuse_conflict(declared: Declared, item: Item, before: Item, owner: Owner) -> None:
+    if before is not item:
+        twice = f"declared twice; first in {before.where}"
+        if before.owner != item.owner:
+            twice = f"declared in the state files of two owners: {before.owner} ({before.where}) and {item.owner}"
+        raise UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
+    thing = thing_of(item.wanted)
+    if owner.limits(item.kind) and not owner.covers(item.kind, thing):
+        declared.scope_warnings(item.kind, ())  # a regular expression would be the cause
+        raise UsageError(
+            f"{item.where}: {item} is declared under `owner: {item.owner}`, "
+            f"but matches no pattern in that owner's `scope.{item.kind}`",
+            f"add {item} to `scope.{item.kind}` in the state file that contains `owner: {item.owner}`, "
+            "or move its declaration to a state file with another `owner`",
+        )
+    for other in declared.claimants(item.kind, thing):
+        if other != item.owner:
             raise UsageError(
-                f"{item.where}: {item} is declared under `owner: {item.owner}`, "
-                f"but matches no pattern in that owner's `scope.{item.kind}`",
-                f"add {item} to `scope.{item.kind}` in the state file that contains `owner: {item.owner}`, "
-                "or move its declaration to a state file with another `owner`",
+                f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
+                f"but matches `scope.{item.kind}` of `owner: {other}`",
+                f"in the state file that contains `owner: {other}`, narrow `scope.{item.kind}` to exclude {item}, "
+                f"or move the declaration of {item} to that file",
             )
-        for other in declared.claimants(item.kind, thing):
-            if other != item.owner:
-                raise UsageError(
-                    f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
-                    f"but matches `scope.{item.kind}` of `owner: {other}`",
-                    f"in the state file that contains `owner: {other}`, narrow `scope.{item.kind}` to exclude {item}, "
-                    f"or move the declaration of {item} to that file",
-                )
 
 
 def _scope(value: Value) -> OwnerScope:
