@@ -31,7 +31,7 @@ def rules_check(session: Session, plan: Plan) -> RulesCheck:
             message = f"the rules of context {context.name} cannot be used: {error.message}"
             return RulesCheck(fault=UsageError(message, error.hint))
         broken += _broken(rules, plan, session)
-    if plan.cluster_id:
+    if plan.cluster_id or session.cluster.cluster_id:
         broken += _of_cluster(session, plan) if _reaches_broker(session, plan) else _of_copy(session, plan)
     checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
     if checked.broken and checked.override:

@@ -18,7 +18,10 @@ DOCUMENT: Final = "rules"
 SOURCE: Final = "the cluster's rules"
 _PUBLISH: Final = "`logctl audit share --rules FILE` replaces the rules"
 _OWN_TOPIC: Final = ProtectedResources(
-    {"topic": [RULES_TOPIC]}, True, "The topic holds the rules; `logctl audit share` changes or removes them.", SOURCE
+    {"topic": [RULES_TOPIC]},
+    True,
+    "The topic holds the rules; `logctl audit unshare --rules-only` removes them.",
+    SOURCE,
 )
 
 

@@ -21,10 +21,12 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequ
 from logctl.admin.contexts.session import Session
 from logctl.admin.rules.applicable import drop_rules_copy
 from logctl.admin.rules.published import DOCUMENT, SOURCE, keep_copy, parsed_rules, published_text
+from logctl.admin.rules.rules_file import SiteRules
 from logctl.admin.sharing.tables import table_of
 from logctl.admin.sharing.topics import RULES, RULES_TOPIC, TEAM_TOPICS, discover_in
 from logctl.client.admin.topics import CATCH_UP_S, TopicCreation, create_topics, delete_topics
 from logctl.client.deadline import Backoff
+from logctl.client.description import description_of
 from logctl.client.routing import refusal
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.files.text import read_text, source_name
@@ -43,16 +45,16 @@ class RulesArguments(TypedDict):
 def rules_plan(session: Session, path: str | None) -> Plan:
     """Plan to publish the rules of a file, or with None to remove the cluster's rules and their topic. Raises
     UsageError for an invalid file, and another LogctlError if the present rules cannot be read."""
-    text = None
+    text, warnings = None, []
     if path is not None:
         text = read_text(path)
-        parsed_rules(text, source_name(path), checks_types=True)
+        warnings = _service_warnings(parsed_rules(text, source_name(path), checks_types=True))
     has_topic = _has_topic(session)
     present = published_text(session.cluster) if has_topic else None
     if not session.cluster.cluster_id:
         raise OperationFailed("rules are stored by cluster id, and this cluster reports no id")
     arguments, back = RulesArguments(text=text, replaces=present), RulesArguments(text=present, replaces=text)
-    plan = Plan(rules_sentence(arguments), cluster_id=session.cluster.cluster_id)
+    plan = Plan(rules_sentence(arguments), warnings=tuple(warnings), cluster_id=session.cluster.cluster_id)
     step = Step(set_rules.name, plan.title, arguments, Risk.DISRUPTIVE)
     if text != present:
         change, wants = Change(_RESOURCE, _state(present), _state(text)), SnapshotRequest(resources=(_RESOURCE,))
@@ -64,6 +66,16 @@ def rules_plan(session: Session, path: str | None) -> Plan:
     else:
         return plan._replace(notes=("the cluster already has these rules" if text else "the cluster has no rules",))
     return plan._replace(changes=(change,), steps=(step._replace(about=(change.resource,)),), wants=wants)
+
+
+def _service_warnings(rules: SiteRules) -> list[str]:
+    return [
+        f"{entry.where}: a command that contacts only a service cannot read {SOURCE}; "
+        f"to protect {kind}s there too, also name the file in the context"
+        for entry in rules.protected
+        for kind in entry.patterns
+        if kind not in ("topic", "group", "user")
+    ]
 
 
 def rules_sentence(arguments: RulesArguments) -> str:
@@ -132,6 +144,8 @@ def set_rules(session: Session, arguments: RulesArguments, dry: bool) -> Outcome
 
 def _create_topic(session: Session, dry: bool) -> None:
     factor = min(_REPLICAS, len(session.cluster.brokers))
+    if factor < _REPLICAS and not description_of(session.cluster, session.deadline).is_standard:
+        factor = -1  # a hosted cluster may list fewer brokers than it has
     creation = TopicCreation(RULES_TOPIC, 1, factor, {"cleanup.policy": "compact"})
     created = create_topics(session.cluster, [creation], session.deadline, validate_only=dry)[RULES_TOPIC]
     if isinstance(created, LogctlError):
