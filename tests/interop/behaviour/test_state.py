@@ -6,10 +6,14 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+import yaml
+from jsonschema import validate
 from kafka.admin import NewTopic
 from support.clusters.engine_matrix import ONE_NODE, MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
 from support.waiting import wait_until
+
+from tools.state_schema import state_schema
 
 Logctl = Callable[..., CommandResult]
 Fresh = Callable[[str], str]
@@ -90,6 +94,8 @@ def test_an_export_is_as_declared_and_the_same_each_time(
     whole = logctl("state", "export")
     (tmp_path / "whole.yaml").write_bytes(whole.data)
     logctl("state", "plan", str(tmp_path / "whole.yaml"), "--exit-code")
+    logctl("state", "lint", str(tmp_path / "whole.yaml"))
+    validate(yaml.safe_load(whole.out), state_schema())
     assert ("acls are not exported" in whole.err) is not cluster.offers("DescribeAcls")
 
 
@@ -162,6 +168,29 @@ def test_access_becomes_what_is_declared(
     logctl("state", "apply", str(path), "--delete", "-y")
     for noun in ("acl", "quota", "user"):
         assert team not in logctl(noun, "list", "-o", "name").out
+
+
+@only("apache")
+def test_presets_declare_the_acls_of_their_commands(logctl, team, tmp_path):
+    path, user = tmp_path / "presets.yaml", f"User:{team}"
+    presets = {
+        "producer, topic: a, idempotent: true": "producer --topic a --idempotent",
+        "consumer, topic: [a, b], group: g": "consumer --topic a --topic b --group g",
+        "streams, application: s, input_topic: a, pattern: prefixed": "streams s --input-topic a --pattern prefixed",
+    }
+    entries = [f"- {{principal: '{user}', preset: {fields}}}\n" for fields in presets]
+    head = f"owner: a\nscope: {{acls: '{user}'}}\nacls:\n"
+    path.write_text(head + "".join(entries))
+    for command in presets.values():
+        logctl("state", "plan", str(path), "--exit-code", code=3)
+        logctl("acl", "preset", *command.split(), "--principal", user, "-y")
+    logctl("state", "plan", str(path), "--delete", "--exit-code")
+    validate(yaml.safe_load(logctl("state", "export", "--principal", user).out), state_schema())
+    path.write_text(head + entries[0])
+    logctl("state", "apply", str(path), "--delete", "-y")
+    assert len(logctl("acl", "list", "--principal", user, "-o", "name").out.splitlines()) == 4
+    path.write_text(head + " []")
+    logctl("state", "apply", str(path), "--delete", "-y")
 
 
 @only("ours")
