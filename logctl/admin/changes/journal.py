@@ -86,6 +86,10 @@ class Journal:
     """The number of malformed entries in a shared cluster."""
     open_ids: frozenset[str] = frozenset()
     """The work that a shared cluster keeps as unfinished."""
+    closed_ids: frozenset[str] = frozenset()
+    """This machine's work that a shared cluster has received, and no longer keeps as unfinished."""
+    unread_leases: frozenset[str] = frozenset()
+    """The work that may be running, although it counts as interrupted."""
 
     def __init__(self, folder: Path | None = None) -> None:
         self.folder = folder or state_home()

@@ -36,17 +36,15 @@ def still_committing(session: Session, groups: Collection[str]) -> dict[str, Com
 
 
 def _journalled_resets(session: Session) -> Counter[_Reset]:
-    from logctl.admin.changes.history import read_history
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.changes.team.cluster_plans import cluster_plans
 
     try:
-        records = read_history(Journal()).records
+        records = cluster_plans(session.cluster, whole=True)
     except LogctlError:
         return Counter()
     return Counter(
         (step["arguments"]["group"], topic, partition, offset)
         for record in records
-        if record.cluster_id == session.cluster.cluster_id
         for step in record.document["steps"]
         if step["action"] == "group.set_offsets"
         for topic, partition, offset in step["arguments"]["offsets"]

@@ -23,7 +23,9 @@ def journal_to_read(cluster: Cluster, *, whole: bool = False) -> Journal:
     if not is_shared(cluster):
         return Journal()
     from logctl.admin.changes.team.merged import MergedJournal
-    from logctl.admin.changes.team.publishing import publish_pending
+    from logctl.admin.changes.team.publishing import publish_pending, unpublished_ids
 
     publish_pending(cluster)
-    return MergedJournal(cluster, whole=whole)
+    journal = MergedJournal(cluster, whole=whole)
+    journal.closed_ids -= unpublished_ids(cluster)
+    return journal

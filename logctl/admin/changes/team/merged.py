@@ -39,6 +39,8 @@ class MergedJournal(Journal):
                 self.open_ids = frozenset(entry["id"] for entry in shared if entry)
         local = list(super().entries())
         self.skipped = shared.count(None)
+        if not self.fault:
+            self.closed_ids = frozenset(entry["id"] for entry in local if entry and "serial" in entry) - self.open_ids
         self._damaged = local.count(None)
         self._entries = merged(filter(None, local), filter(None, shared))
         self._running = self._leased(cluster)
@@ -57,7 +59,8 @@ class MergedJournal(Journal):
         last_events = {entry["id"]: entry["event"] for entry in self._entries if "serial" in entry}
         groups = [LEASE_PREFIX + name for name, event in last_events.items() if event not in _LAST_EVENTS]
         owners = lease_owners(cluster, groups, Deadline(PATIENCE_S)) if groups else {}
-        if None in owners.values():
+        self.unread_leases = frozenset(group.removeprefix(LEASE_PREFIX) for group in owners if owners[group] is None)
+        if self.unread_leases:
             cluster.warn_operator("a change that is shown as interrupted may be running: its lease cannot be read")
         own = owner_name(self.folder)
         return {group.removeprefix(LEASE_PREFIX) for group, owner in owners.items() if owner not in (None, own)}

@@ -170,6 +170,11 @@ def _publish_work(cluster: Cluster, journal: Journal, plan_id: str, note: str) -
         _send(cluster, turn, 0, closed_by(turn) | ({plan_id} if is_closed else set()))
 
 
+def unpublished_ids(cluster: Cluster) -> set[str]:
+    """Return the work of which the cluster may lack entries."""
+    return {path.name for path in _unpublished(Journal(), cluster).glob("*")}
+
+
 def close_work(cluster: Cluster, ids: Collection[str]) -> None:
     """Remove this work, and the plans of these playbook runs, from the unfinished work. Raises LogctlError."""
     table = table_of(cluster, OPEN_WORK)
