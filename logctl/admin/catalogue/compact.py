@@ -101,8 +101,9 @@ def trigger(
 def restore(topics: Topics = (), *, matching: MatchingTopics = ()) -> Operation | Unresolved:
     """Restore the topic settings that an interrupted `logctl compact trigger` left changed.
 
-    Only needed on clusters that do not run logctl nodes. The original values come from logctl's journal of changes
-    on this machine. Settings that have been changed again since then are kept.
+    Only needed on clusters that do not run logctl nodes. The original values come from this machine's journal
+    or the shared journal; without them, a named topic gets the brokers' defaults. Settings that have been changed
+    again since then are kept.
     """
     from logctl.admin.compaction.cleaner_settings import RestoreCleaning
     from logctl.admin.topics.matching import for_topics

@@ -147,7 +147,7 @@ def status(session: Session, source: Source = None) -> Poll:
     Exits with 6 while the reassignment is in progress. Replaces kafka-reassign-partitions --list.
 
     Details:
-    Moves that have not started yet are included if PLAN or this machine's journal of changes lists them. --watch ends
+    Moves that have not started yet are included if PLAN or the journal of changes lists them. --watch ends
     when the reassignment does; with -o json it prints one line per update.
     """
     return _progress(session, source, samples=not session.watched)
@@ -183,12 +183,12 @@ def _progress(session: Session, source: str | None, *, samples: bool) -> Poll:
 
 @read(RUNS)
 def list_(session: Session) -> View:
-    """List the cluster's past and running reassignments that logctl started from this machine."""
+    """List the cluster's past and running reassignments: this machine's, and those in a shared journal."""
     from logctl.admin.moves.journalled import reassignments_of, targets_of
 
     items = [
         {"name": one.plan_id, "at": one.at, "state": one.state, "partitions": len(targets_of(one)), "title": one.title}
-        for one in reassignments_of(session.cluster, session.deadline)
+        for one in reassignments_of(session.cluster, session.deadline, whole=True)
     ]
     return RUNS.view(items, cluster_id=session.cluster.cluster_id)
 

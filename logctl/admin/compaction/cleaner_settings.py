@@ -8,7 +8,8 @@ cleaner, and restores the operator's values, also after a failure or an interrup
 
 The journal has the operator's values before anything changes, and an entry `restored` once they are back. A trigger
 without that entry is *open*: its process was killed. `compact restore`, and the next trigger, take the operator's
-values from there. A setting that no longer has its temporary value was changed by an operator, and stays.
+values from there. A setting that no longer has its temporary value was changed by an operator, and stays. Without
+the journal, the two temporary values together show a trigger, but the operator's values are lost.
 
 Brokers report only the sizes of logs. Progress is a log that shrinks; a log that is written to shrinks again and again,
 so only its first time counts. Sizes cannot prove that a partition is compacted, so the records that existed at the
@@ -23,10 +24,12 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
-from logctl.admin.changes.history import DONE, read_history
-from logctl.admin.changes.journal import Journal, entry_time
-from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.history import DONE, JournalledPlan
+from logctl.admin.changes.journal import entry_time
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.changes.team.cluster_plans import LEASE_ADVICE, cluster_plans
+from logctl.admin.changes.team.journals import journal_to_write
 from logctl.admin.compaction.segment_roll import MarkerWriter
 from logctl.admin.compaction.superseded import KeySearch, find_uncompacted
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
@@ -44,6 +47,7 @@ from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.patterns import may_be_pattern
 
 TEMPORARY: Final = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
+TEMPORARY_TEXT: Final = ", ".join(map("=".join, TEMPORARY.items()))
 BY_SETTINGS: Final = "compaction.hurry"
 _BACKOFF: Final = "log.cleaner.backoff.ms"
 _ROLL_S: Final = int(TEMPORARY["segment.ms"]) / 1000
@@ -75,25 +79,46 @@ def compaction_of(topic: str) -> Resource:
 
 
 class OpenTrigger(NamedTuple):
-    """The last trigger of a topic, which has not restored its settings. `pid`: of its process, while that runs."""
+    """The last trigger of a topic, which has not restored its settings. `pid`: of its process, while that runs.
+    `by`: its author, if the trigger is from another machine."""
 
     plan_id: str
     before: TopicSettings
     pid: int | None
+    by: str | None = None
 
 
-def open_triggers(cluster_id: str | None) -> dict[str, OpenTrigger]:
-    """Return the triggers that have not restored their settings, by topic, from this machine's journal."""
+UNKNOWN_TRIGGER: Final = OpenTrigger("", dict.fromkeys(TEMPORARY), None)
+"""Stands for a trigger that only a topic's settings show."""
+
+
+def triggered_topics(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> list[str]:
+    """Return those of the topics that have both temporary values."""
+    described = describe_each(cluster, [Entity("topic", topic) for topic in topics], deadline, TEMPORARY)
+    return sorted(
+        entity.name
+        for entity, configs in described.answers.items()
+        if TEMPORARY.items() <= {(config.name, config.value) for config in configs if config.is_set}
+    )
+
+
+def open_triggers(cluster: Cluster) -> dict[str, OpenTrigger]:
+    return triggers_in(cluster_plans(cluster))
+
+
+def triggers_in(records: Iterable[JournalledPlan]) -> dict[str, OpenTrigger]:
+    """Return the triggers that have not restored their settings, by topic."""
     triggers: dict[str, OpenTrigger] = {}
-    for record in read_history(Journal()).records:
+    for record in records:
         for number, step in enumerate(record.document.get("steps", ())):
-            if record.cluster_id != cluster_id or step.get("action") != BY_SETTINGS or number not in record.steps:
+            if step.get("action") != BY_SETTINGS or number not in record.steps:
                 continue
             for topic, recorded in step["arguments"]["before"].items():
                 # Journals of earlier releases have no `restored`, and may hold temporary values as the operator's.
                 before = operator_settings(recorded, triggers.pop(topic, None))
                 if topic not in record.restored and (record.step(number).state != DONE or before != recorded):
-                    triggers[topic] = OpenTrigger(record.plan_id, before, record.pid if record.running else None)
+                    pid, by = record.pid if record.running else None, record.by if record.is_foreign else None
+                    triggers[topic] = OpenTrigger(record.plan_id, before, pid, by)
     return triggers
 
 
@@ -110,6 +135,8 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
     for topic in topics:
         if topic in triggers and triggers[topic].pid is not None:
             hint = "wait for the running `logctl compact trigger` to finish; it restores the topic's settings"
+            if (by := triggers[topic].by) is not None:
+                raise Declined(f"{by} is triggering the compaction of topic {topic}", f"{hint}; {LEASE_ADVICE}")
             raise Declined(
                 f"another logctl process (pid {triggers[topic].pid}) is triggering the compaction of topic {topic}",
                 hint,
@@ -337,11 +364,12 @@ def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str,
             )
             outcomes[topic] = OperationFailed(sentence, f"run `logctl topic describe {topic}` to check the settings")
     changed = change_settings(session, _edits(wanted), False) if wanted else {}
-    triggers = open_triggers(session.cluster.cluster_id)
+    triggers = open_triggers(session.cluster)
     for (_, topic), error in changed.items():
         outcomes[topic] = error or outcomes.get(topic)
         if error is None and topic in triggers:
-            Journal().append({"id": triggers[topic].plan_id, "at": entry_time(), "event": "restored", "topic": topic})
+            entry = {"id": triggers[topic].plan_id, "at": entry_time(), "event": "restored", "topic": topic}
+            journal_to_write(session).append(entry)
     return outcomes
 
 
@@ -361,12 +389,33 @@ class RestoreCleaning(NamedTuple):
 
     def resolve(self, session: Session) -> CloseTriggers:
         """Find the open triggers of the topics. Raises Declined for a named topic whose trigger still runs."""
-        triggers = open_triggers(session.cluster.refresh(session.deadline).cluster_id)
+        session.cluster.refresh(session.deadline)
+        triggers = open_triggers(session.cluster)
         refuse_running(triggers, self.topics)
+        for topic in self._without_journal(session, triggers):
+            if self.topics:
+                triggers[topic] = UNKNOWN_TRIGGER
+            else:
+                session.front_end.warn(f"{_unknown_text(topic)}; `logctl compact restore {topic}` removes both values")
+        for topic, trigger in triggers.items():
+            if trigger.by and trigger.pid is not None and not self.topics:
+                session.front_end.warn(f"topic {topic} is left to the running trigger of {trigger.by}; {LEASE_ADVICE}")
         for pattern in filter(may_be_pattern, self.topics):
             session.front_end.warn(f"{pattern} selects nothing: {matching_hint(pattern)}")
         chosen = [topic for topic in self.topics or triggers if topic in triggers and triggers[topic].pid is None]
         return CloseTriggers({topic: triggers[topic] for topic in chosen})
+
+    def _without_journal(self, session: Session, triggers: Mapping[str, OpenTrigger]) -> list[str]:
+        """Return the topics that have the temporary values of no known trigger."""
+        cluster, deadline = session.cluster, session.deadline
+        if cluster.offers("CompactPartitions") or not cluster.offers("DescribeConfigs"):
+            return []
+        topics = self.topics or [topic.name for topic in cluster.refresh(deadline, None).topics]
+        return triggered_topics(cluster, (topic for topic in topics if topic not in triggers), deadline)
+
+
+def _unknown_text(topic: str) -> str:
+    return f"topic {topic} has a trigger's {TEMPORARY_TEXT}, but only that trigger's machine knows the earlier values"
 
 
 class CloseTriggers(NamedTuple):
@@ -393,14 +442,21 @@ class CloseTriggers(NamedTuple):
             sentence = (
                 f"restore the settings of topic {topic} changed by `logctl compact trigger` (plan id {trigger.plan_id})"
             )
-            arguments = RestoreSettingsArguments(before={topic: wanted})
-            steps.append(Step(restore.name, sentence, arguments, about=(resource,), undo=undo))
+            if not trigger.plan_id:
+                sentence = f"remove {TEMPORARY_TEXT} from topic {topic}"
+                warnings.append(f"{_unknown_text(topic)}; the brokers' defaults will apply")
+            is_trusted = trigger.plan_id and (trigger.by is None or not any(wanted.values()))
+            arguments, risk = (
+                RestoreSettingsArguments(before={topic: wanted}),
+                Risk.SAFE if is_trusted else Risk.DISRUPTIVE,
+            )
+            steps.append(Step(restore.name, sentence, arguments, risk, (resource,), undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
             warnings += [
                 f"{name} of topic {topic} changed after `logctl compact trigger` ran; the new value is kept"
                 for name in kept
             ]
-        notes = () if steps else ("no topic settings changed by `logctl compact trigger` need to be restored",)
+        notes = () if steps else ("the journal has no topic settings of a trigger that need to be restored",)
         title = "restore compaction settings"
         return Plan(
             title,

@@ -21,6 +21,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.compaction.cleaner_settings import (
     LAG_ADVICE,
     TEMPORARY,
+    TEMPORARY_TEXT,
     HurryArguments,
     LogSizes,
     OpenTrigger,
@@ -263,7 +264,7 @@ class CompactNow(NamedTuple):
         if not has_request and (obstacle := trigger_support(cluster, names, deadline).obstacle):
             message = f"compaction cannot be triggered here: {obstacle}, which a trigger needs"
             raise NotOffered(message, "wait for the cluster, which compacts topics on its own schedule")
-        left_open = {} if has_request else open_triggers(cluster.cluster_id)
+        left_open = {} if has_request else open_triggers(cluster)
         refuse_running(left_open, names)
         return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)
 
@@ -315,9 +316,8 @@ class TriggerCompaction(NamedTuple):
             return Plan(
                 f"compact {what}", changes=stays, steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants()
             )
-        temporary = ", ".join(f"{name}={value}" for name, value in TEMPORARY.items())
         marking = f"write a transaction marker to {counted(len(partitions), 'partition')}, " * self.closes_segments
-        sentence = f"set {temporary} on {what}, {marking}wait for the log cleaner, and restore the settings"
+        sentence = f"set {TEMPORARY_TEXT} on {what}, {marking}wait for the log cleaner, and restore the settings"
         before = {name: operator_settings(own, self.left_open.get(name)) for name, own in self.settings.items()}
         changes = tuple(
             Change(compaction_of(name), {"configs": dict(own)}, {"configs": {**own, **before[name]}})
@@ -326,9 +326,9 @@ class TriggerCompaction(NamedTuple):
         arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
         step = Step(trigger_by_settings.name, sentence, arguments, Risk.DISRUPTIVE)
         warnings = [
-            f"topic {name} already has {temporary}, which `logctl compact trigger` normally sets only temporarily, and "
-            "will keep these values after the compaction; if an interrupted `logctl compact trigger` on another "
-            "machine set them, run `logctl compact restore` on that machine"
+            f"topic {name} already has {TEMPORARY_TEXT}, which `logctl compact trigger` normally sets only "
+            "temporarily, and will keep these values after the compaction; if an interrupted trigger set them, run "
+            f"`logctl compact restore {name}`, if possible on the machine of that trigger"
             for name in topics
             if before[name] == TEMPORARY
         ]

@@ -2,6 +2,9 @@
 
 Each wave of the plan carries a digest of the command's arguments, the brokers and the topics. After other changes to
 the cluster the earlier plan is outdated, and the command makes a new plan.
+
+A digest can be forged, so the steps of another machine's plan are never continued. The command plans anew, waits for
+the wave that the cluster is still moving, and removes the earlier throttle.
 """
 
 from __future__ import annotations
@@ -14,6 +17,8 @@ from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.journalled import reassignments_of
+from logctl.admin.moves.leftovers import claims_in
+from logctl.admin.moves.schedule import taking_over
 
 
 class ContinuableMoves(NamedTuple):
@@ -32,7 +37,9 @@ class ContinuableMoves(NamedTuple):
         return _interrupted_plan(session, self.request or self.operation)
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        plan, mark = self.operation.plan(snapshot), {"request": _digest(self.request or self.operation, snapshot)}
+        digest = _digest(self.request or self.operation, snapshot)
+        repeated = [entry.claim for entry in claims_in(snapshot) if entry.foreign and _is_for(entry.foreign, digest)]
+        plan, mark = self.operation.plan(taking_over(repeated, snapshot)), {"request": digest}
         steps = (
             step._replace(arguments={**step.arguments, **mark}) if step.action == "replicas.move" else step
             for step in plan.steps
@@ -63,8 +70,12 @@ def _digest(request: Operation | Unresolved, snapshot: Snapshot) -> str:
 def _interrupted_plan(session: Session, request: Operation | Unresolved) -> JournalledPlan | None:
     """The cluster's last reassignment, if it was interrupted and was planned for the same request."""
     for record in reassignments_of(session.cluster, session.deadline)[-1:]:
-        if record.state in (INTERRUPTED, UNKNOWN):
+        if record.state in (INTERRUPTED, UNKNOWN) and not record.is_foreign:
             digest = _digest(request, observe(session, SnapshotRequest(None)))
-            if any(step["arguments"].get("request") == digest for step in record.document["steps"]):
+            if _is_for(record, digest):
                 return record
     return None
+
+
+def _is_for(record: JournalledPlan, digest: str) -> bool:
+    return any(step["arguments"].get("request") == digest for step in record.document["steps"])

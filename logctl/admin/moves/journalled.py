@@ -6,11 +6,11 @@ import os
 from functools import partial
 from typing import NamedTuple
 
-from logctl.admin.changes.history import History, JournalledPlan
+from logctl.admin.changes.history import INTERRUPTED, RUNNING, UNKNOWN, History, JournalledPlan
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview_tables import PreviewTable
+from logctl.admin.changes.team.cluster_plans import cluster_plans
 from logctl.admin.moves.grid import GRID_CELLS, GridMove, replica_grid
-from logctl.admin.moves.leftovers import plans_of
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in
 from logctl.client.deadline import Deadline
@@ -27,10 +27,20 @@ class NamedReassignment(NamedTuple):
     record: JournalledPlan | None
 
 
-def reassignments_of(cluster: Cluster, deadline: Deadline) -> list[JournalledPlan]:
-    """The plans that move replicas of this cluster or cancel that, the one that was last worked on at the end."""
+def reassignments_of(cluster: Cluster, deadline: Deadline, *, whole: bool = False) -> list[JournalledPlan]:
+    """Return the plans that move replicas of this cluster or cancel that, the plan that was last worked on at the end.
+    `whole`: with the finished plans of a team."""
     cluster.refresh(deadline)
-    return [one for one in plans_of(cluster) if one.moves_replicas]
+    records = (record for record in cluster_plans(cluster, whole=whole) if record.moves_replicas)
+    return sorted(records, key=lambda record: record.changed_at)
+
+
+def unfinished_reassignments(cluster: Cluster, deadline: Deadline) -> list[JournalledPlan]:
+    """Return those of this machine's last reassignment and of the team's reassignments that have not ended."""
+    records = reassignments_of(cluster, deadline)
+    last = [record for record in records if not record.is_foreign][-1:]
+    unfinished = (record for record in records if record.state in (RUNNING, INTERRUPTED, UNKNOWN))
+    return [record for record in unfinished if record.is_foreign or record in last]
 
 
 def targets_of(record: JournalledPlan) -> tuple[TargetReplicas, ...]:
@@ -73,7 +83,9 @@ def find_reassignment(
     that is itself a rollback."""
     if source == STDIN or os.path.exists(source):
         return NamedReassignment(source_name(source), read_reassignment(source), None)
-    history = History(tuple(plan for plan in reassignments_of(cluster, deadline) if targets_of(plan)), 0)
+    records = reassignments_of(cluster, deadline, whole=True)
+    meant = (record for record in records if source != "last" or not record.is_foreign)
+    history = History(tuple(filter(targets_of, meant)), 0)
     try:
         record = history.to_undo(source, "logctl reassign rollback") if for_rollback else history.find(source)
     except UsageError:

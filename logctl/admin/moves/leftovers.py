@@ -1,24 +1,27 @@
 """Throttles that a plan in the journal has set and not put back, because it runs, was interrupted or has failed.
 
 The journal alone does not prove that they are still there: they may have been removed by hand, and others set since. So
-a claim counts only while the cluster shows its replicas or its rate.
+a claim counts only while the cluster shows its replicas or its rate. Another machine's claim may be forged: it covers
+only throttles that are set, and the preview shows each rate that it would bring back.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.history import DONE, FAILED, JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.history import DONE, FAILED, JournalledPlan
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.changes.team.cluster_plans import LEASE_ADVICE, cluster_plans
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.held import listed
+from logctl.admin.moves.overlap import broker_rates
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.moves.throttles import RATES, ThrottleSettings, throttle_settings
+from logctl.admin.moves.throttles import ThrottleSettings, throttle_settings
 from logctl.admin.topics.partitions import parse_place
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
@@ -31,47 +34,55 @@ UNCLAIMED: Final = Resource("throttle-claims", "the operator's own")
 
 class OpenClaim(NamedTuple):
     """`claim` has only the brokers that answer. `is_running`: a process carries out its plan. `is_needed`: one of its
-    partitions is moving. `unreachable`: the throttled brokers that do not answer."""
+    partitions is moving. `unreachable`: the throttled brokers that do not answer. `foreign`: the plan, if it is from
+    another machine."""
 
     claim: ThrottleClaim
     is_running: bool
     is_needed: bool
     unreachable: tuple[str, ...] = ()
+    foreign: JournalledPlan | None = None
 
     @property
     def is_left_over(self) -> bool:
         return not self.is_running and not self.is_needed
 
 
-def plans_of(cluster: Cluster) -> list[JournalledPlan]:
-    """The plans of this cluster, the one that was last worked on at the end."""
-    records = [one for one in read_history(Journal()).records if one.cluster_id == cluster.cluster_id]
-    return sorted(records, key=lambda one: one.changed_at)
-
-
 def open_claims(cluster: Cluster, deadline: Deadline) -> list[OpenClaim]:
-    records, found = plans_of(cluster), []
-    running = {one.plan_id for one in records if one.running}
-    for claim, is_partly_restored in _unrestored(records):
-        now = claim.settings(cluster, deadline)
-        unreachable = tuple(broker for broker in claim.rates if Entity("broker", broker) not in now)
-        claim = claim._replace(rates={one: rates for one, rates in claim.rates.items() if one not in unreachable})
+    return claims_among(cluster_plans(cluster), cluster, deadline)
+
+
+def claims_among(
+    records: Sequence[JournalledPlan], cluster: Cluster, deadline: Deadline, *, with_unread: bool = False
+) -> list[OpenClaim]:
+    """Return the claims of these plans that the cluster shows. `with_unread`: or that a silent broker may show."""
+    by_id, found = {record.plan_id: record for record in records}, []
+    for whole, is_partly_restored in _unrestored(records):
+        record, now = by_id[whole.plan_id], whole.settings(cluster, deadline)
+        unreachable = tuple(broker for broker in whole.rates if Entity("broker", broker) not in now)
+        claim = whole._replace(rates={one: rates for one, rates in whole.rates.items() if one not in unreachable})
+        if record.is_foreign:
+            claim = claim.without(
+                {(entity.name, name) for entity in now for name in now[entity] if not now[entity][name]}
+            )
         differing = [entity for entity, values in claim.restored(now).items() if values != now[entity]]
         shows_it = any(one.kind == "topic" or str(claim.bytes_per_s) in now[one].values() for one in differing)
-        if shows_it or (differing and (claim.adapts or is_partly_restored or claim.plan_id in running)):
-            found.append(OpenClaim(claim, claim.plan_id in running, claim.is_needed(cluster, deadline), unreachable))
+        may_differ = claim.adapts or is_partly_restored or record.running
+        if shows_it or (differing and may_differ) or (with_unread and unreachable):
+            foreign = record if record.is_foreign else None
+            found.append(OpenClaim(claim, record.running, whole.is_needed(cluster, deadline), unreachable, foreign))
     return found
 
 
 def is_throttling(cluster: Cluster) -> bool:
     """Return whether a process is carrying out a plan that has set throttles and will remove them."""
-    return any(_unrestored(record for record in plans_of(cluster) if record.running))
+    return any(_unrestored(record for record in cluster_plans(cluster) if record.running))
 
 
 def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleClaim, bool]]:
     """Claims with the brokers that no step has restored, and whether other brokers were."""
     claims: dict[str, tuple[ThrottleClaim, bool]] = {}
-    for record in records:
+    for record in sorted(records, key=lambda record: record.changed_at):
         for number, step in enumerate(record.document["steps"]):
             if "claim" not in step["arguments"] or number not in record.steps:
                 continue
@@ -89,12 +100,13 @@ def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleCla
 
 
 def observe_claims(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The open claims, and the settings of brokers and topics as they would be without them."""
+    """The open claims, and the settings of brokers and topics as they are and as they would be without them."""
     cluster, deadline = session.cluster, session.deadline
     claims = open_claims(cluster, deadline)
     seen = ObservedStates({CLAIMS.name: {"claims": claims}}, {})
     if UNCLAIMED.name in names:
         settings = throttle_settings(cluster, cluster.brokers, cluster.topic_ids, deadline)
+        seen.states[CLAIMS.name] = {"claims": claims, "settings": settings}
         for one in reversed(claims):
             settings = one.claim.restored(settings)
         seen.states[UNCLAIMED.name] = {"settings": settings}
@@ -113,33 +125,54 @@ def claims_ending_with(places: Iterable[TopicPartition], snapshot: Snapshot) -> 
     return [one for one, needed_by in needed if needed_by and needed_by <= ending and not one.is_running]
 
 
+def present_settings(snapshot: Snapshot) -> ThrottleSettings:
+    return dict((snapshot.states.get(CLAIMS) or {}).get("settings", {}))
+
+
 def unclaimed_settings(snapshot: Snapshot) -> ThrottleSettings:
     return dict((snapshot.states.get(UNCLAIMED) or {}).get("settings", {}))
 
 
 def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[str, ...]:
     """For rates of brokers that no plan of this journal has set."""
-    settings = unclaimed_settings(snapshot)
-    brokers = [name for (kind, name), values in settings.items() if kind == "broker" and any(map(values.get, RATES))]
+    brokers = broker_rates(unclaimed_settings(snapshot))
     if not brokers:
         return ()
     return (
-        f"the replication throttle on broker{'s' * (len(brokers) > 1)} {listed(brokers)} stays: it was set by hand, by "
-        "another tool, or by logctl from another user or machine; `logctl reassign throttle clear --all` removes it",
+        f"the replication throttle on broker{'s' * (len(brokers) > 1)} {listed(brokers)} stays at "
+        f"{rate_text(min(brokers.values()))}: it was set by hand, by another tool, or by logctl from another user or "
+        "machine; `logctl reassign throttle clear --all` removes it",
     )
+
+
+def running_elsewhere(claims: Iterable[OpenClaim]) -> list[str]:
+    """Return a sentence for each claim whose plan another machine is carrying out."""
+    return [
+        f"another process is running reassignment {entry.claim.plan_id} of {entry.foreign.by} ({LEASE_ADVICE})"
+        for entry in claims
+        if entry.foreign and entry.is_running
+    ]
 
 
 def restoration(claims: Iterable[OpenClaim]) -> Plan:
     """The steps that put back what these plans have set. Undoing one does not bring a forgotten throttle back."""
     changes, steps, warnings = [], [], []
-    for claim, _, _, unreachable in claims:
+    for claim, _, _, unreachable, foreign in claims:
         warnings += [
             f"broker {broker} does not answer and keeps the replication throttle of reassignment {claim.plan_id}; "
             "run `logctl reassign throttle clear` once the broker is running"
             for broker in unreachable
         ]
         sentence = f"remove the throttles of reassignment {claim.plan_id}"
-        lift = Undo(restore_throttles.name, sentence, ClaimArguments(claim=claim._asdict()))
+        earlier = [
+            f"{name}={text} on broker {broker}"
+            for broker, rates in claim.rates.items()
+            for name, text in rates.items()
+            if foreign and text
+        ]
+        sentence += f", and set {', '.join(earlier)}" * bool(earlier)
+        risk = Risk.DISRUPTIVE if earlier else Risk.SAFE
+        lift = Undo(restore_throttles.name, sentence, ClaimArguments(claim=claim._asdict()), risk)
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
     return Plan("", tuple(changes), tuple(steps), warnings=tuple(warnings))

@@ -148,8 +148,7 @@ class ListedThrottle(TypedDict):
     value: str
     plan_id: Annotated[
         str | None,
-        "id of the reassignment that set the throttle; null if `logctl audit list` on this machine shows no such "
-        "reassignment",
+        "id of the reassignment that set the throttle; null if `logctl audit list` shows no such reassignment",
     ]
     left_over: Annotated[
         bool,

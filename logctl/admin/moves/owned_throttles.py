@@ -8,14 +8,15 @@ Theory of operation
 
 The steps carry a `ThrottleClaim` with the settings of before, so the journal has these before anything is set, and any
 later run can put them back (`leftovers.py`). Names that others add meanwhile for other partitions stay.
-A rate that an operator sets meanwhile holds for the rest of the plan, and ends with the plan.
+A rate that an operator sets meanwhile holds for the rest of the plan, and ends with the plan. Rates that
+another move uses stay until that move ends (`overlap.py`).
 
 Throttles end as they began and vary in between, so the plan has no state of them: the last step verifies itself.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.balance.waves import Wave
@@ -31,6 +32,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
+from logctl.admin.moves.overlap import rates_in_use
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.partitions import under_way
@@ -98,6 +100,14 @@ class ThrottleClaim(NamedTuple):
                 for setting, before in self.lists.get(name, {}).items():
                     values[setting] = _without(values[setting], self.partitions[name], before)
         return found
+
+    def without(self, rates: Collection[tuple[str, str]]) -> ThrottleClaim:
+        """Return the claim without these rates, each given by its broker and its setting."""
+        kept = {
+            broker: {name: text for name, text in before.items() if (broker, name) not in rates}
+            for broker, before in self.rates.items()
+        }
+        return self._replace(rates={broker: before for broker, before in kept.items() if before})
 
     def is_needed(self, cluster: Cluster, deadline: Deadline) -> bool:
         """Whether one of its partitions is moving."""
@@ -228,6 +238,10 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
             "the replication throttles cannot be removed while partitions are moving",
             "run `logctl reassign status` to see the reassignment's progress",
         )
+    whole, claim = claim, claim.without(rates_in_use(cluster, deadline))
+    if kept := sorted(whole.rates.keys() - claim.rates.keys(), key=int):
+        brokers = f"broker{'s' * (len(kept) > 1)} {listed(kept)}"
+        cluster.warn_operator(f"the throttle on {brokers} stays for another reassignment, which is still under way")
     backoff = Backoff()
     # Everything is written, also what seems right: a broker may not show the last change yet.
     apply_edits(cluster, claim.restored(claim.settings(cluster, deadline)), deadline)

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot
+from logctl.admin.listings.units import rate_text
 from logctl.admin.moves import gates
 from logctl.admin.moves.auto_throttle import lowest_rate
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
@@ -20,16 +21,19 @@ from logctl.admin.moves.leftovers import (
     claims_ending_with,
     claims_in,
     foreign_throttle_warnings,
+    present_settings,
     restoration,
+    running_elsewhere,
     unclaimed_settings,
 )
 from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.overlap import broker_rates, joint_limits, without_rates_of
 from logctl.admin.moves.owned_throttles import ThrottleClaim, claim_of, throttled
 from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, WaveOptions, arguments_of, held
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_warnings
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.moves.wave_run import move_replicas
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.wording import counted
 from logctl.client.connection.link import NotOffered
 from logctl.client.description import VENDOR_HINT
@@ -37,12 +41,19 @@ from logctl.client.positions import by_topic
 from logctl.common.errors import StalePlan
 
 _NAMES_CELLS_MAX: Final = 100
+_TAKEN_OVER: Final = Resource("moves", "taken over")
 
 
 def resources_for(limits: MoveLimits) -> tuple[Resource, ...]:
     """What the snapshot for `schedule` must have."""
     rates = () if limits.bytes_per_s is None else (WRITE_RATES,)
     return MOVES, DISKS, MIN_ISR, CLAIMS, UNCLAIMED, *rates, *((THROTTLE_ACCESS,) if limits.is_default else ())
+
+
+def taking_over(claims: Iterable[ThrottleClaim], snapshot: Snapshot) -> Snapshot:
+    """Return a snapshot whose schedule also waits for the moving partitions of these claims."""
+    places = {place_text(place): True for claim in claims for place in claim.places}
+    return snapshot._replace(states={**snapshot.states, _TAKEN_OVER: places})
 
 
 def wave_sentence(wave: Wave) -> str:
@@ -84,7 +95,10 @@ class MoveSchedule(NamedTuple):
         steps = self._steps(sentence, options)
         plan = Plan(title, changes, tuple(steps), warnings=(*warnings, *foreign_throttle_warnings(self.snapshot)))
         if claim is not None:
-            plan = throttled(plan, claim, replaces=bool(others), is_implied=self.limits.is_default)
+            replaces = bool(others or _rates_of_others(self.moves, self.snapshot))
+            plan = throttled(plan, claim, replaces=replaces, is_implied=self.limits.is_default)
+        elif not self.waves:
+            plan = plan._replace(warnings=(*plan.warnings, *running_elsewhere(others)))
         first = restoration(one for one in others if one.is_left_over)
         last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
         return joined_plans(title, (first, plan, last), self.snapshot.cluster_id)
@@ -120,7 +134,13 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     OperationFailed, StalePlan."""
     facts, moving = facts_of(snapshot), snapshot.states.get(MOVES) or {}
     partitions = every_partition(snapshot, moving)
-    wanted = {target.place: target for target in targets}
+    awaited = moving.keys() & (snapshot.states.get(_TAKEN_OVER) or {}).keys()
+    wanted = {
+        one.place: TargetReplicas(one.place, one.target)
+        for one in partitions
+        if one.is_moving and place_text(one.place) in awaited
+    }
+    wanted |= {target.place: target for target in targets}
     named = [one for one in partitions if one.place in wanted]
     changing = [one for one in named if one.is_moving or one.target != wanted[one.place].replicas]
     refuse_leaderless(changing)
@@ -130,6 +150,10 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     denied = _unthrottled_warnings(moves, snapshot, facts, limits)
     if denied:
         limits = limits._replace(bytes_per_s=None, adapts=False)
+    warnings = denied or limits.warnings()
+    if limits.bytes_per_s is not None and any(move.adding for move in moves):
+        snapshot, limits, shared = _beside_other_moves(moves, snapshot, limits)
+        warnings += shared
     staged, without_room = stages(moves, room_bytes(facts.log_dirs))
     if "disk" in limits.allowed or without_room:
         staged = stages(moves, {})[0]
@@ -147,9 +171,37 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
         *gates.disk_gate(without_room),
         *gates.throttle_gate(found, limits),
     ]
-    return MoveSchedule(
-        snapshot, facts, limits, partitions, found, closed if moves else [], denied or limits.warnings()
+    return MoveSchedule(snapshot, facts, limits, partitions, found, closed if moves else [], warnings)
+
+
+def _beside_other_moves(
+    moves: Wave, snapshot: Snapshot, limits: MoveLimits
+) -> tuple[Snapshot, MoveLimits, tuple[str, ...]]:
+    """Return the snapshot in which no other move's rate counts as an operator's, the joint limits, and a warning."""
+    others = set(map(parse_place, snapshot.states.get(MOVES) or {})) - {move.place for move in moves}
+    own_settings = {"settings": without_rates_of(others, unclaimed_settings(snapshot))}
+    shared = snapshot._replace(states={**snapshot.states, UNCLAIMED: own_settings})
+    if not (in_force := _rates_of_others(moves, shared)):
+        return snapshot, limits, ()
+    limits = joint_limits(limits, in_force, [entry.claim.bytes_per_s for entry in claims_in(snapshot)])
+    rate = "an automatic rate" if limits.adapts else rate_text(limits.bytes_per_s or 0)
+    warning = (
+        f"another reassignment is throttled to {rate_text(min(in_force.values()))} on "
+        f"broker{'s' * (len(in_force) > 1)} {listed(in_force)}, and a broker has one rate: both share {rate} until the "
+        "last one ends and removes the throttle; `logctl reassign throttle set` changes the rate"
     )
+    return shared, limits, (warning,)
+
+
+def _rates_of_others(moves: Wave, snapshot: Snapshot) -> dict[str, int]:
+    """Return the rates that other unfinished moves have set on the brokers of these moves."""
+    claims, ending = claims_in(snapshot), claims_ending_with([move.place for move in moves], snapshot)
+    present, own = broker_rates(present_settings(snapshot)), broker_rates(unclaimed_settings(snapshot))
+    unknown = present.keys() - own.keys() - {broker for entry in claims for broker in entry.claim.rates}
+    live = (entry.claim for entry in claims if not entry.is_left_over and entry not in ending)
+    used = unknown | {broker for claim in live for broker, rates in claim.rates.items() if RATES[0] in rates}
+    used &= {str(broker) for move in moves if move.adding for broker in (*move.before, *move.after)}
+    return {broker: rate for broker, rate in present.items() if broker in used}
 
 
 def _unthrottled_warnings(moves: Wave, snapshot: Snapshot, facts: MoveFacts, limits: MoveLimits) -> tuple[str, ...]:
@@ -170,6 +222,8 @@ def _is_superseded(one: HeldPartition, target: TargetReplicas) -> bool:
 def _other_runs(snapshot: Snapshot, other_partitions: Iterable[str]) -> Iterator[ClosedGate]:
     if names := listed(sorted(other_partitions)):
         yield ClosedGate("moving", f"another reassignment is running for {names}")
+    elif elsewhere := running_elsewhere(claims_in(snapshot)):
+        yield ClosedGate("moving", elsewhere[0])
     elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
         yield ClosedGate("moving", f"another process is running reassignment {running[0]}")
 

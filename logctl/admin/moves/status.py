@@ -9,9 +9,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from logctl.admin.balance.waves import ReplicaMove, busiest_bytes
-from logctl.admin.changes.history import INTERRUPTED, RUNNING, UNKNOWN
 from logctl.admin.moves import move_listing
-from logctl.admin.moves.journalled import NamedReassignment, reassignments_of, targets_of
+from logctl.admin.moves.journalled import NamedReassignment, targets_of, unfinished_reassignments
 from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
@@ -31,10 +30,9 @@ _WHOLE_CLUSTER: Final = NamedReassignment("cluster", (), None)
 
 
 def current_reassignment(cluster: Cluster, deadline: Deadline) -> NamedReassignment:
-    """The last one of the journal if that has not ended; otherwise whatever is moving."""
-    for last in reassignments_of(cluster, deadline)[-1:]:
-        if last.state in (RUNNING, INTERRUPTED, UNKNOWN):
-            return NamedReassignment(f"plan {last.plan_id}", targets_of(last), last)
+    """Return the journal's last running reassignment, or else its last unfinished one, or else whatever is moving."""
+    for last in sorted(unfinished_reassignments(cluster, deadline), key=lambda record: record.running)[-1:]:
+        return NamedReassignment(f"plan {last.plan_id}", targets_of(last), last)
     return _WHOLE_CLUSTER
 
 

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from logctl.admin.changes.automatic_rates import is_automatic
 from logctl.admin.changes.operation import Operation, Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.changes.team.cluster_plans import cluster_plans
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
@@ -16,7 +17,6 @@ from logctl.admin.moves.leftovers import (
     claims_in,
     foreign_throttle_warnings,
     open_claims,
-    plans_of,
     restoration,
 )
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
@@ -31,7 +31,7 @@ _TITLE = "remove the replication throttles"
 
 def was_cleared_since(cluster: Cluster, since: str) -> bool:
     """Return whether the journal has a removal of throttles after this `entry_time`."""
-    return any(record.title == _TITLE and record.changed_at >= since for record in plans_of(cluster))
+    return any(record.title == _TITLE and record.changed_at >= since for record in cluster_plans(cluster, whole=True))
 
 
 class RemoveThrottles(NamedTuple):
@@ -86,7 +86,7 @@ class RemoveLeftovers(NamedTuple):
             for one in claims
             if not one.is_left_over
         ]
-        none_left = "no throttle remains from the finished reassignments that this machine's audit journal records"
+        none_left = "no throttle remains from the finished reassignments that the audit journal records"
         notes = () if plan.steps else (none_left,)
         return plan._replace(notes=notes, warnings=(*plan.warnings, *in_use, *foreign_throttle_warnings(snapshot)))
 

@@ -292,8 +292,8 @@ def _without_ended_moves(cluster: Cluster, view: ClusterView, deadline: Deadline
 def _with_throttle_owner(
     cluster: Cluster, view: ClusterView, earlier: ClusterView | None, deadline: Deadline
 ) -> ClusterView:
-    """Tell the throttles of a running reassignment from those that are left over. Only this machine's journal knows of
-    further waves; a reassignment from elsewhere has until the next look to start, or to remove its throttles."""
+    """Tell the throttles of a running reassignment from those that are left over. Only the journal knows of further
+    waves; a reassignment outside the journal has until the next look to start, or to remove its throttles."""
     if view.moves or not any(view.throttles):
         return view
     from logctl.admin.moves.leftovers import is_throttling

@@ -18,6 +18,7 @@ from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.hidden import may_match_hidden_topics
 from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.unfinished.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.users import users
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
@@ -178,7 +179,18 @@ def _topics(
     for topic in topics:
         if topic.unequal_replicas:
             cluster.warn_operator(f"{topic.unequal_replicas}; the lowest count is exported")
-    return list(map(topic_document, topics))
+    temporary = read_temporary_settings(cluster)
+    return [topic_document(_with_own_settings(cluster, topic, temporary)) for topic in topics]
+
+
+def _with_own_settings(cluster: Cluster, topic: Topic, temporary: TemporarySettings) -> Topic:
+    """Return the topic with the operator's values in place of temporary values, and warn of those."""
+    settings: dict[str, str | None] = dict(topic.configs or {})
+    for replaced in temporary.of(topic):
+        settings |= replaced.own
+        exported = "the journal's earlier values are exported" if replaced.plan_id else "these are not exported"
+        cluster.warn_operator(f"{replaced.sentence}: {exported}; {replaced.advice}")
+    return topic._replace(configs={name: value for name, value in settings.items() if value is not None})
 
 
 def misnamed(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[str]) -> list[str]:

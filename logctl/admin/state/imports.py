@@ -13,9 +13,10 @@ from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.plan import ApplyState, ServiceOperations, empty_kind_plan
-from logctl.admin.state.replication import factor_changes, leftover_throttle_warnings
+from logctl.admin.state.replication import factor_changes, leftover_throttles
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
+from logctl.admin.unfinished.temporary_settings import read_temporary_settings
 from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
@@ -76,10 +77,12 @@ class ApplyFiles(NamedTuple):
         declared = load_state(self.paths, deletes=self.delete, parameters=self.parameters)
         _require_apis(session, declared)
         moves = factor_changes(session, declared, self.move_limits)
-        if moves is None:  # a move removes the throttles that earlier moves have left
-            declared = declared._replace(warnings=(*declared.warnings, *leftover_throttle_warnings(session, declared)))
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
         state = state._replace(moves=moves, set_passwords=self.set_passwords)
+        if moves is None:  # a move removes the throttles that earlier moves have left
+            state = state._replace(cleanup=leftover_throttles(session, declared))
+        if declared.topics:
+            state = state._replace(temporary=read_temporary_settings(session.cluster))
         used = [section.module for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
             operations = ServiceOperations([], [], empty_kind_plan())

@@ -34,6 +34,7 @@ from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
 from logctl.admin.state.replication import FactorChanges, has_other_factor
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
 from logctl.admin.topics.service_topics import ServiceTopic
+from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.admin.users import users
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
@@ -81,7 +82,7 @@ class ApplyState(NamedTuple):
 
     `has_password` (user, place) raises UsageError when the password of a user to be created cannot be read: better
     before the first step than in the middle. `service_topics` are in a scope only by their exact names.
-    `set_passwords`: existing users get their declared passwords too.
+    `set_passwords`: existing users get their declared passwords too. `cleanup` removes the throttles of earlier moves.
     """
 
     declared: Declared
@@ -91,6 +92,8 @@ class ApplyState(NamedTuple):
     service_topics: Mapping[str, ServiceTopic] = {}
     moves: FactorChanges | None = None
     set_passwords: bool = False
+    cleanup: Plan = Plan("")
+    temporary: TemporarySettings = TemporarySettings()
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -119,7 +122,8 @@ class ApplyState(NamedTuple):
         declared, snapshot = self.declared, snapshot._replace(failures={})
         parts = [
             _users(declared, snapshot, self.set_passwords),
-            _topics(declared, snapshot, self.service_topics, self.moves.factors if self.moves else ()),
+            _topics(declared, snapshot, self.service_topics, self.moves.factors if self.moves else (), self.temporary),
+            KindPlan([self.cleanup._replace(warnings=())], [], [], [], [*self.cleanup.warnings], []),
             _acls(declared, snapshot),
             _quotas(declared, snapshot),
             *of_services,
@@ -234,7 +238,11 @@ def _declared_topics(declared: Declared) -> list[_TopicItem]:
 
 
 def _topics(
-    declared: Declared, snapshot: Snapshot, service_topics: Mapping[str, ServiceTopic], moved: Collection[str]
+    declared: Declared,
+    snapshot: Snapshot,
+    service_topics: Mapping[str, ServiceTopic],
+    moved: Collection[str],
+    temporary: TemporarySettings,
 ) -> KindPlan:
     part = empty_kind_plan()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
@@ -252,6 +260,7 @@ def _topics(
             part.refused.extend(_impossible(wanted, topic, where, snapshot, moved))
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
+            wanted = _with_temporary_values(wanted, topic, temporary, snapshot.types, part)
             _compare_topic(part, wanted, topic, snapshot)
     if unverified:
         part.unverified.append(
@@ -284,6 +293,24 @@ def _without_moves(wanted: DeclaredTopic, where: str, part: KindPlan) -> Declare
     if wanted.configs is None:
         return wanted
     return wanted._replace(configs={name: text for name, text in wanted.configs.items() if name not in OF_A_MOVE})
+
+
+def _with_temporary_values(
+    wanted: DeclaredTopic, topic: Topic, temporary: TemporarySettings, types: Types, part: KindPlan
+) -> DeclaredTopic:
+    """Return the declaration with the temporary values of those settings that will be restored as declared."""
+    if wanted.configs is None or not topic.configs:
+        return wanted
+    configs = dict(wanted.configs)
+    for replaced in temporary.of(topic):
+        if kept := {
+            name: topic.configs[name]
+            for name, own in replaced.own.items()
+            if same_value(name, types.get(name, "unknown"), own, configs.get(name))
+        }:
+            configs |= kept
+            part.unverified.append(f"{replaced.sentence}; {replaced.advice}")
+    return wanted._replace(configs=configs)
 
 
 def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | str, called: str) -> bool:

@@ -3,23 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
-from logctl.admin.changes.history import INTERRUPTED, UNKNOWN
-from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.operation import Plan, Risk, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.facts import facts_of, with_min_isr
 from logctl.admin.moves.goals import MoveGoal
-from logctl.admin.moves.journalled import reassignments_of
-from logctl.admin.moves.leftovers import open_claims
+from logctl.admin.moves.journalled import unfinished_reassignments
+from logctl.admin.moves.leftovers import open_claims, restoration, running_elsewhere
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassign import Reassign
+from logctl.admin.moves.throttles import throttle_settings
+from logctl.admin.sharing.topics import is_shared
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.topics.min_isr import planned_min_isr
 from logctl.admin.wording import listed
 from logctl.client.connection.link import NotOffered
+from logctl.common.errors import LogctlError
 
 
 def has_other_factor(wanted: DeclaredTopic, topic: Topic) -> bool:
@@ -91,23 +94,46 @@ def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> 
     return FactorChanges({topic.name: factors[topic.name] for topic in moved}, limits, snapshot)
 
 
-def leftover_throttle_warnings(session: Session, declared: Declared) -> list[str]:
-    """Return a warning for each throttle that a move of declared topics has left behind."""
-    names = {topic.name for topic in declared.topics if topic.replication_factor}
-    return [
-        f"the move of {listed(sorted(topics))} has ended, but the replication throttle of plan {entry.claim.plan_id} "
-        "is still set; remove the throttle with `logctl reassign throttle clear`"
-        for entry in (open_claims(session.cluster, session.deadline) if names else ())
-        if entry.is_left_over and (topics := names & entry.claim.partitions.keys())
-    ]
+def leftover_throttles(session: Session, declared: Declared) -> Plan:
+    """Plan the removal of the throttles that a team's moves of declared topics have left, and warn of the others."""
+    names, cluster = {topic.name for topic in declared.topics if topic.replication_factor}, session.cluster
+    if not names:
+        return Plan("")
+    if not (claims := open_claims(cluster, session.deadline)):
+        return Plan("", warnings=_unowned_throttle_warnings(session, names))
+    claims = [entry for entry in claims if names & entry.claim.partitions.keys()]
+    left_over = [entry for entry in claims if entry.is_left_over]
+    if is_shared(cluster):
+        plan = joined_plans("", [restoration(left_over)], cluster.cluster_id)
+        return plan._replace(warnings=(*plan.warnings, *running_elsewhere(claims)))
+    warnings = (
+        f"the move of {listed(sorted(names & claim.partitions.keys()))} has ended, but the replication throttle of "
+        f"plan {claim.plan_id} is still set; remove the throttle with `logctl reassign throttle clear`"
+        for claim, *_ in left_over
+    )
+    return Plan("", warnings=tuple(warnings))
+
+
+def _unowned_throttle_warnings(session: Session, topics: set[str]) -> tuple[str, ...]:
+    """Return a warning for the topics that name single replicas as throttled, as only a move does."""
+    settings = {}
+    with suppress(LogctlError):
+        settings = throttle_settings(session.cluster, (), sorted(topics), session.deadline)
+    throttled = [entity.name for entity, values in settings.items() if set(values.values()) - {None, "", "*"}]
+    warning = (
+        f"a move from another machine or tool has throttled replicas of {listed(throttled)}; if the throttle "
+        "outlasts the move, remove it with `logctl reassign throttle clear --all`"
+    )
+    return (warning,) if throttled else ()
 
 
 def _interrupted_topics(session: Session) -> set[str]:
-    """Return the topics whose replication factor the last reassignment was changing when it was interrupted."""
+    """Return the topics whose replication factor an interrupted reassignment was changing. Another machine's move
+    counts while it seems to run, because a killed job keeps its lease for some seconds."""
     return {
         topic
-        for record in reassignments_of(session.cluster, session.deadline)[-1:]
-        if record.state in (INTERRUPTED, UNKNOWN)
+        for record in unfinished_reassignments(session.cluster, session.deadline)
+        if record.is_foreign or not record.running
         for step in record.document["steps"]
         for topic in step["arguments"].get("factor_topics", ())
     }

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of
@@ -23,6 +23,9 @@ from logctl.client.admin.configs import Config, Entity, describe_each, describe_
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, StalePlan
 from logctl.wire.primitives import uuid_text
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.history import JournalledPlan
 
 _POLICY: Final = "cleanup.policy"
 _TEMPORARY: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
@@ -67,6 +70,9 @@ def restoring_step(topic: str, compacted: CompactedTopic) -> Step:
     """Return the step that follows the trim of a compacted topic."""
     arguments: PolicyArguments = {"name": topic, "id": compacted.topic_id, "own": dict(compacted.own), IMPLIED: True}
     sentence = f"restore {_POLICY}=compact and the retention of topic {topic}"
+    if compacted.is_left_open:
+        limits = (f"{name}={text or 'inherited'}" for name, text in compacted.own.items() if name != _POLICY)
+        sentence += f" ({', '.join(limits)})"
     return Step(restore_policy.name, sentence, arguments, about=(Resource("topic", topic),))
 
 
@@ -106,22 +112,50 @@ def restore_policy(session: Session, arguments: PolicyArguments, dry: bool) -> d
     return outcomes
 
 
+class OpenTrim(NamedTuple):
+    """The last trim of a compacted topic, whose restoring step is not done."""
+
+    plan_id: str
+    own: OwnSettings
+    has_ended: bool
+    is_foreign: bool
+
+    def own_settings(self, settings: OwnSettings) -> OwnSettings:
+        """Return the policy and the retention among the topic's present settings, without the temporary values."""
+        present = {name: settings.get(name) for name in _TEMPORARY}
+        # A run that wrote its end has tried to restore, and has failed only if no value is back.
+        if self.has_ended and present != _TEMPORARY:
+            return present
+        if not self.is_foreign:
+            return _without_temporary(present, self.own)
+        # The values may be forged. They return only with the policy `compact`, under which no retention applies.
+        if present[_POLICY] != _TEMPORARY[_POLICY]:
+            return present
+        return _without_temporary(present, {**self.own, _POLICY: "compact"})
+
+
+def open_trims(records: Iterable[JournalledPlan]) -> dict[tuple[str, str], OpenTrim]:
+    """Return the trims that may have left temporary values, by the name and the id of their topic."""
+    trims = {}
+    for record in records:
+        for number, step in enumerate(record.document.get("steps", ())):
+            if step.get("action") == _RESTORE:
+                topic, own = (step["arguments"]["name"], step["arguments"]["id"]), step["arguments"]["own"]
+                trims[topic] = OpenTrim(record.plan_id, own, record.outcome is not None, record.is_foreign)
+                if number in record.done:
+                    del trims[topic]
+    return trims
+
+
 def _unrestored(session: Session, topic: str, present: OwnSettings) -> OwnSettings | None:
     """Return the topic's own settings, if its last trim in the journal has left temporary values behind."""
     if not present.items() & _TEMPORARY.items():
         return None
-    from logctl.admin.changes.history import DONE, read_history
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.changes.team.cluster_plans import cluster_plans
 
-    own, topic_id = present, _topic_id(session, topic)
-    for record in read_history(Journal()).records:
-        for number, step in enumerate(record.document.get("steps", ())):
-            arguments = step["arguments"] if step.get("action") == _RESTORE else {}
-            is_meant = (arguments.get("name"), arguments.get("id")) == (topic, topic_id)
-            if is_meant and record.cluster_id == session.cluster.cluster_id:
-                # A run that wrote its end has tried to restore, and has failed only if no value is back.
-                is_open = record.step(number).state != DONE and (record.outcome is None or present == _TEMPORARY)
-                own = _without_temporary(present, arguments["own"]) if is_open else present
+    topic_id = _topic_id(session, topic)
+    trim = open_trims(cluster_plans(session.cluster)).get((topic, topic_id))
+    own = trim.own_settings(present) if trim else present
     return None if own == present else own
 
 

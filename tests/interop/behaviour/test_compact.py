@@ -84,7 +84,7 @@ def test_settings_are_put_back_after_a_trigger_was_killed(logctl: Logctl, fresh:
     assert kept in restored.err
     assert own_settings(logctl, name) == {**OWN, "segment.ms": "20000"}
     again = logctl("compact", "restore", name, "-y")
-    assert "no topic settings changed by `logctl compact trigger` need to be restored" in again.err
+    assert "no topic settings of a trigger that need to be restored" in again.err
 
 
 @only("ours")

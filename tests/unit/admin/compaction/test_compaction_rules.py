@@ -60,7 +60,7 @@ def finish(action):
 
 def journalled(before=OWN, state="started", **fields):
     step = {"action": cleaner_settings.BY_SETTINGS, "arguments": {"before": {"a": before}}}
-    usual = {"plan_id": "plan", "cluster_id": "here", "steps": [0], "restored": [], "pid": 42, "running": False}
+    usual = {"plan_id": "plan", "is_foreign": False, "steps": [0], "restored": [], "pid": 42, "running": False}
     return SimpleNamespace(document={"steps": [step]}, step=lambda _: SimpleNamespace(state=state), **usual | fields)
 
 
@@ -76,9 +76,8 @@ def journalled(before=OWN, state="started", **fields):
         ([journalled(), journalled(TEMPORARY, DONE)], KILLED),
     ],
 )
-def test_a_trigger_is_open_from_its_start_until_the_settings_are_back(monkeypatch, records, trigger):
-    fix_results(monkeypatch, cleaner_settings, Journal=None, read_history=Mock(records=records))
-    assert cleaner_settings.open_triggers("here").get("a") == trigger
+def test_a_trigger_is_open_from_its_start_until_the_settings_are_back(records, trigger):
+    assert cleaner_settings.triggers_in(records).get("a") == trigger
 
 
 def test_a_restore_leaves_running_triggers_and_other_topics_alone(monkeypatch, session):
@@ -103,7 +102,9 @@ def test_a_restore_sends_all_values_and_closes_only_the_restored_triggers(monkey
     journal, change = [], Mock(return_value={A: DENIED, B: None})
     described = Mock(answers={A: [], B: [setting(RATIO, "0.9")]}, missing={Entity("topic", "c"): DENIED})
     triggers = dict.fromkeys("abc", KILLED)
-    fix_results(monkeypatch, cleaner_settings, Journal=journal, describe_each=described, open_triggers=triggers)
+    fix_results(
+        monkeypatch, cleaner_settings, journal_to_write=journal, describe_each=described, open_triggers=triggers
+    )
     monkeypatch.setattr(cleaner_settings, "change_settings", change)
     outcomes = cleaner_settings.restore(session, {"before": dict.fromkeys("abc", OWN)}, False)
     assert outcomes == {A: DENIED, B: None, ("topic", "c"): DENIED}

@@ -302,9 +302,11 @@ def test_an_earlier_plan_neither_copies_nor_returns_to_a_stopped_broker(monkeypa
 )
 def test_only_the_last_plan_is_continued_and_only_on_an_unchanged_cluster(monkeypatch, states, now, continues):
     operation = continuation.ContinuableMoves(MovePartitions({"a": None}, (1, 3), pace=MoveLimits(900)))
-    records = [Mock(state=state, document=operation.plan(snapshot()).document()) for state in states]
+    records = [Mock(state=state, is_foreign=False, document=operation.plan(snapshot()).document()) for state in states]
     fix_results(monkeypatch, continuation, reassignments_of=records, observe=now)
     assert bool(operation.interrupted(offline_session())) == continues
+    records[-1].is_foreign = True
+    assert operation.interrupted(offline_session()) is None
 
 
 def test_a_rollback_needs_every_origin_and_expects_the_replicas_that_the_move_left(monkeypatch):

@@ -40,12 +40,13 @@ def lists(leader=None, follower=None):
 
 
 def cluster_with(monkeypatch, settings, moving=()):
+    fix_results(monkeypatch, owned_throttles, rates_in_use=())
     return fix_results(monkeypatch, owned_throttles, throttle_settings=settings, apply_edits=None, under_way=moving)
 
 
 def record(plan_id, action, state=DONE, claimed=None, **fields):
     document = {"steps": [{"action": f"throttles.{action}", "arguments": {"claim": (claimed or claim())._asdict()}}]}
-    fields = {"cluster_id": "here", "running": False, "steps": [0], "changed_at": plan_id} | fields
+    fields = {"is_foreign": False, "running": False, "steps": [0], "changed_at": plan_id} | fields
     return Mock(plan_id=plan_id, document=document, step=lambda _: Mock(state=state), **fields)
 
 
@@ -138,7 +139,7 @@ def test_the_lowest_rate_of_an_operator_holds_and_removed_settings_return_as_the
         ([SET], "900", "12"),
         ([SET], "5", ""),
         ([SET], None, ""),
-        ([record("p", "set", cluster_id="other")], "900", ""),
+        ([record("p", "set", DONE, claim(rates={"2": rates("1")}, adapts=True), is_foreign=True)], None, ""),
         ([record("p", "set", steps=[])], "900", ""),
         ([record("p", "set", running=True)], "5", "12"),
         ([record("p", "set", DONE, claim(adapts=True))], "5", "12"),
@@ -152,7 +153,7 @@ def test_the_lowest_rate_of_an_operator_holds_and_removed_settings_return_as_the
 )
 def test_a_throttle_belongs_to_a_plan_only_if_journal_and_cluster_agree(monkeypatch, records, rate, brokers):
     cluster_with(monkeypatch, {ONE: rates("7" if rate else None), TWO: rates(rate)})
-    fix_results(monkeypatch, leftovers, Journal=None, read_history=Mock(records=records))
+    fix_results(monkeypatch, leftovers, cluster_plans=records)
     found = leftovers.open_claims(Mock(cluster_id="here"), None)
     assert [("".join(entry.claim.rates), entry.is_running) for entry in found] == [
         (brokers, records[0].running)
@@ -161,7 +162,7 @@ def test_a_throttle_belongs_to_a_plan_only_if_journal_and_cluster_agree(monkeypa
 
 def test_a_broker_that_keeps_a_throttle_is_named(monkeypatch):
     cluster_with(monkeypatch, {ONE: rates(), TOPIC: lists("0:1")}, [A0])
-    fix_results(monkeypatch, leftovers, plans_of=[SET])
+    fix_results(monkeypatch, leftovers, cluster_plans=[SET])
     [found] = leftovers.open_claims(Mock(), None)
     assert found == OpenClaim(claim("p", brokers="1"), False, True, ("2",))
     assert "broker 2 does not answer" in leftovers.restoration([found]).warnings[0]
@@ -306,7 +307,7 @@ def test_a_move_has_arrived_only_on_exactly_its_brokers(monkeypatch, replicas, h
 )
 def test_a_removed_throttle_returns_unless_the_operator_has_cleared_it(monkeypatch, title, year, returns):
     run, calls = wave(monkeypatch)
-    fix_results(monkeypatch, throttle_changes, plans_of=[SET, Mock(title=title, changed_at=year)])
+    fix_results(monkeypatch, throttle_changes, cluster_plans=[SET, Mock(title=title, changed_at=year)])
     run._start()
     run._throttle = Mock(lost_settings=lambda _: {ONE: rates("900")})
     assert [event.consequence.kind for event in run._keep_throttle()] == ["throttle-lost"] * returns

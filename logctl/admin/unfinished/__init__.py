@@ -1,0 +1,1 @@
+"""Work that a process has left unfinished: its temporary settings, its author, and its closing."""
