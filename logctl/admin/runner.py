@@ -36,7 +36,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import hooks, service_commands
 from logctl.admin.rules.plan_check import rules_check
-from logctl.admin.sharing.topics import discover_ahead
+from logctl.admin.sharing.topics import OPEN_WORK, STATE_TOPIC, discover_ahead
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, StalePlan, Unreachable, UsageError
@@ -130,6 +130,22 @@ class ChangeRun:
             if session.deadline.cancelled:
                 raise Cancelled("the operation was cancelled; nothing was changed") from error
             raise
+        self.close_settled_work()
+
+    def close_settled_work(self) -> None:
+        """After a success, also without steps, close the team's work that no longer needs an operator. A change that
+        has not read the open work, and has closed itself, does not read that work now."""
+        cluster, ended_id = self.session.cluster, self.origin.resumes or self.origin.undoes
+        if STATE_TOPIC not in cluster.topic_ids or cluster.is_read_only:
+            return
+        from logctl.admin.changes.team.open_work import TEMPORARY_ACTIONS
+        from logctl.admin.sharing.tables import table_of
+
+        stays_open = any(step.action in TEMPORARY_ACTIONS for step in self.whole_plan.steps)
+        if ended_id or stays_open or table_of(cluster, OPEN_WORK).names():
+            from logctl.admin.unfinished.closing import close_settled
+
+            close_settled(self.session, self.whole_plan, ended_id)
 
     def start(self, answer: Confirmation) -> dict[Resource, LogctlError]:
         """Execute the steps until the cluster goes on by itself, and leave it at that. Returns the cluster's refusals

@@ -122,6 +122,7 @@ _KAFKA: Final = {
     "hidden-topics": "logctl.admin.topics.hidden",
     "transaction": "logctl.admin.transactions.kinds",
     "open-transaction": "logctl.admin.transactions.transactions",
+    "work": "logctl.admin.unfinished.closing",
     "user": "logctl.admin.users.kinds",
     "token": "logctl.admin.users.kinds",
     "token-file": "logctl.admin.users.tokens",

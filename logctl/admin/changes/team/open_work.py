@@ -1,15 +1,28 @@
-"""Decides when work is closed, so that its entries may expire."""
+"""Decides from its own entries that work is closed, so that the entries may expire.
+
+Whatever these entries cannot show is decided by `admin/unfinished`, which reads the other work and the cluster.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
-from logctl.admin.changes.history import DONE
+from logctl.admin.changes.history import DONE, FAILED, HANDED_OVER, OF_PLAYBOOKS, PARTLY, PARTLY_UNDONE, UNDONE
+
+CLOSED_RUNS: Final = (DONE, UNDONE, PARTLY_UNDONE)
+TEMPORARY_ACTIONS: Final = ("throttles.set", "compaction.hurry", "log.restore_policy")
+"""A plan with such a step changes settings for a while."""
 
 
 def closed_by(entries: Sequence[Mapping[str, Any]]) -> set[str]:
-    """Return the ids of the work that is closed, from the entries that one process has written under one id."""
-    if entries[-1].get("outcome") != DONE:
+    """Return the ids of the work that is closed, from the entries that one process has written under one id. The plans
+    of a playbook run are closed with their run, because a rollback needs them."""
+    first, outcome = entries[0], entries[-1].get("outcome")
+    if first["event"].startswith(OF_PLAYBOOKS):
+        return {first["id"]} if outcome in CLOSED_RUNS else set()
+    if first["event"] != "planned" or first.get("part_of"):
         return set()
-    return {entries[0]["id"], *filter(None, [entries[0].get("undoes")])}
+    if any(step["action"] in TEMPORARY_ACTIONS for step in first["plan"]["steps"]):
+        return set()
+    return {first["id"]} if outcome in (DONE, PARTLY, FAILED, HANDED_OVER) else set()

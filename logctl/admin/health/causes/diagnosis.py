@@ -34,6 +34,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *with_unchecked(group_causes(evidence), evidence),
         *findings.compaction_causes(evidence, unexplained),
         *findings.certificate_causes(evidence, unexplained),
+        *evidence.unfinished_work,
         *findings.throttle_causes(evidence, unexplained),
         *quota_causes(evidence),
         *emergency_limit_causes(evidence),
@@ -52,7 +53,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
 
 def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int]:
     """The level that the cause contributes to the verdict, its severity if it contributes none, and its kind."""
-    level = "info" if cause["kind"].startswith("group-") else cause["severity"]
+    level = "info" if cause["kind"].startswith(("group-", "change-")) else cause["severity"]
     if cause["kind"] == "disk-filling":
         level = severity_of(finding for finding in evidence.findings if finding_text(finding) in cause["effects"])
     severity = cause["severity"] if level == "info" else level

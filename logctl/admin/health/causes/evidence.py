@@ -141,6 +141,7 @@ class Evidence(NamedTuple):
     checked_groups: frozenset[str] = frozenset()
     """The groups whose offsets, ends and retention were all read."""
     previous_causes: Sequence[Cause] = ()
+    unfinished_work: Sequence[Cause] = ()
 
 
 class Unexplained:

@@ -32,6 +32,7 @@ KINDS: Final = (
     "tier-failing",
     "tier-behind",
     "certificate-expiring",
+    "change-abandoned",
     "throttle-left",
     "other",
     *SERVICE_KINDS,
@@ -144,7 +145,7 @@ def start_remedy(label: str, node_ids: Sequence[int], data: str | None = None) -
 
 
 def read_remedy(label: str, words: Sequence[str], record: RecordPosition | None = None) -> Remedy:
-    """A remedy that only shows data. `words` follow `logctl`."""
+    """A remedy that only shows data, or that has no form in the dashboard. `words` follow `logctl`."""
     import shlex
 
     command = shlex.join(["logctl", *words])

@@ -19,6 +19,7 @@ from logctl.admin.health.causes.model import Cause
 from logctl.admin.health.causes.mutes import mutes_at
 from logctl.admin.health.causes.producer_quota import QuotaReader
 from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
+from logctl.admin.health.causes.unfinished import UnfinishedWorkReader
 from logctl.admin.health.causes.volumes import filling_volumes
 from logctl.admin.health.checks import CHECKS
 from logctl.admin.health.findings import HealthThresholds
@@ -60,6 +61,7 @@ class CauseMonitor:
         self._reader = BacklogReader()
         self._quotas = QuotaReader()
         self._emergency_limits = EmergencyLimitReader()
+        self._unfinished = UnfinishedWorkReader()
         self._reuse = Reuse()
         self._groups = GroupReadings()
         self._retention: Mapping[str, RetentionRules] = {}
@@ -83,15 +85,17 @@ class CauseMonitor:
             self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
         for_groups = session.deadline.at_most(min(_LAG_PATIENCE_S, session.deadline.left_s * 0.8))
-        quota, limits = together(
+        _, (quota, limits), unfinished = together(
             cluster,
             lambda: self._read_groups(cluster, view, for_groups, session.watched),
             lambda: self._read_left_remedies(cluster, view, session.deadline),
-        )[1]
+            lambda: self._read_unfinished(session, view),
+        )
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
         evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota, emergency_limits=limits)
+        evidence = evidence._replace(unfinished_work=unfinished)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
         if any(finding.serious for finding in report.findings) or view.certificate_days:
@@ -127,6 +131,13 @@ class CauseMonitor:
             with suppress(LogctlError, OSError):
                 return quota, self._emergency_limits.read(cluster, now_ms, _share_of(deadline))
         return quota, {}
+
+    def _read_unfinished(self, session: Session, view: ClusterView) -> list[Cause]:
+        """Return the causes for abandoned work, unless a listed broker is silent and would use up the time."""
+        with self._reading("unfinished changes"):
+            if self._complete and not down_brokers(view) & view.brokers.keys():
+                return self._unfinished.causes(session.until(_share_of(session.deadline)), view)
+        return []
 
     def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline, is_watcher: bool) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""

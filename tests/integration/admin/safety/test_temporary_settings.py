@@ -71,15 +71,37 @@ def test_the_repair_of_a_killed_trigger_keeps_a_later_value(logctl, repair):
     assert logctl.plan("compact restore")["steps"] == []
 
 
-def test_a_running_trigger_belongs_to_its_cluster_and_keeps_a_value_set_meanwhile(logctl, monkeypatch):
+def test_a_running_trigger_is_open_and_keeps_a_value_set_meanwhile(logctl, monkeypatch):
     def meanwhile(cluster, *arguments):
-        assert (list(open_triggers(cluster.cluster_id)), open_triggers("another")) == ([logctl.topic], {})
+        assert list(open_triggers(cluster)) == [logctl.topic]
         alter_settings(cluster, {Entity("topic", logctl.topic): {"segment.ms": "20000"}}, arguments[-1], False)
         return ()
 
     monkeypatch.setattr(cleaner_settings, "_wait_for_cleaner", meanwhile)
     assert "the new value is kept" in logctl(TRIGGER, code=1).err
     assert logctl.settings() == OWN | {"segment.ms": "20000"}
+
+
+def test_another_machine_recognises_the_values_of_a_killed_trigger(logctl, new_operator):
+    kill_with_temporary_settings(logctl, TRIGGER)
+    other, rest = new_operator(), {name: OWN[name] for name in OWN.keys() - TEMPORARY.keys()}
+    for operator, severity, exported in (logctl, "warning", OWN), (other, "info", rest):
+        [health] = operator.run("cluster health -o json").json["clusters"]
+        causes = {cause["name"]: cause["severity"] for cause in health["causes"]}
+        assert causes[f"change-abandoned topic {logctl.topic}"] == severity
+        assert operator(f"state export --topic {logctl.topic} -o json").json["topics"][0]["configs"] == exported
+    assert f"compact restore {logctl.topic}" in other("compact restore -y").err
+    assert logctl.settings() == OWN | TEMPORARY
+    other(f"compact restore {logctl.topic} -y")
+    assert logctl.settings() == rest
+
+
+@pytest.mark.parametrize("line", [TRIGGER, TRIM])
+def test_state_files_neither_export_nor_revert_temporary_values(logctl, line):
+    exported = logctl("state export --topic @").out
+    kill_with_temporary_settings(logctl, line)
+    assert logctl("state export --topic @").out == exported
+    assert logctl.run("state plan - --delete -o json", stdin=exported.encode()).json["steps"] == []
 
 
 def test_a_trigger_that_leaves_old_records_fails(logctl):

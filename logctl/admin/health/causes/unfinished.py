@@ -1,0 +1,88 @@
+"""Abandoned changes and playbook runs, and the settings of killed compaction triggers.
+
+These are causes without a check, so that they never close a gate of the change that finishes the work.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy
+from logctl.admin.nodes.cluster_view import ClusterView
+from logctl.admin.sharing.topics import STATE_TOPIC
+from logctl.client.deadline import Deadline
+
+if TYPE_CHECKING:
+    from logctl.admin.unfinished.stopped_work import StoppedWork
+
+_ALL_TOPICS_EVERY_S: Final = 300.0
+
+
+class UnfinishedWorkReader:
+    """Reads the team's open work in every round, and the settings of all topics every few minutes."""
+
+    def __init__(self) -> None:
+        self._triggered: list[str] = []
+        self._next_search = Deadline(0.0)
+
+    def causes(self, session: Session, view: ClusterView) -> list[Cause]:
+        """Raises LogctlError."""
+        abandoned = []
+        if STATE_TOPIC in view.topics:
+            from logctl.admin.unfinished.stopped_work import abandoned_work
+
+            abandoned = abandoned_work(session)
+        causes = list(map(abandoned_cause, abandoned))
+        if session.cluster.offers("DescribeConfigs") and not session.cluster.offers("CompactPartitions"):
+            causes += self._trigger_causes(session, view, {work.work_id for work in abandoned})
+        return causes
+
+    def _trigger_causes(self, session: Session, view: ClusterView, named: set[str]) -> Iterator[Cause]:
+        from logctl.admin.compaction.cleaner_settings import (
+            TEMPORARY_TEXT,
+            UNKNOWN_TRIGGER,
+            open_triggers,
+            triggered_topics,
+        )
+
+        topics = self._triggered
+        if self._next_search.expired:
+            topics, self._next_search = list(view.topics), Deadline(_ALL_TOPICS_EVERY_S)
+        self._triggered = triggered_topics(session.cluster, topics, session.deadline)
+        triggers = open_triggers(session.cluster) if self._triggered else {}
+        for topic in self._triggered:
+            trigger = triggers.get(topic, UNKNOWN_TRIGGER)
+            if trigger.pid is None and trigger.plan_id not in named:
+                yield cause(
+                    "change-abandoned",
+                    "warning" if trigger.plan_id else "info",
+                    f"topic {topic}",
+                    f"Topic {topic} has a compaction trigger's settings",
+                    f"`logctl compact trigger` sets {TEMPORARY_TEXT} only while it runs",
+                    hint="" if trigger.plan_id else "check first that no trigger is running on another machine",
+                    remedies=[change_remedy("restore the settings", "compact restore", topics=[topic])],
+                )
+
+
+def abandoned_cause(work: StoppedWork) -> Cause:
+    """Return the cause with the commands that end the work."""
+    noun, command, back = ("change", "audit", "undo") if work.record else ("playbook run", "playbook", "rollback")
+    actions = {step["action"] for step in work.record.document["steps"]} if work.record else set()
+    remedies = [read_remedy(f"finish the {noun}", [command, "resume", work.work_id])]
+    if "compaction.hurry" in actions:
+        remedies.insert(0, change_remedy("restore the settings", "compact restore"))
+    elif not work.record or any(step.get("undo") for step in work.record.document["steps"]):
+        remedies.append(read_remedy(f"undo the {noun}", [command, back, work.work_id]))
+    if "throttles.set" in actions and work.leftover and not work.is_incomplete:
+        remedies.insert(0, change_remedy("remove the throttle", "reassign throttle clear"))
+    left = f", and has left {work.leftover}" if work.leftover else ""
+    return cause(
+        "change-abandoned",
+        "warning",
+        f"change {work.work_id}",
+        f"A {noun} of {work.by} is unfinished",
+        f"{work.work_id} ({work.title}), begun at {work.at}, is no longer running{left}",
+        remedies=[*remedies, read_remedy("leave the cluster as it is", ["audit", "close", work.work_id])],
+    )
