@@ -158,6 +158,18 @@ class SnapshotRequest(NamedTuple):
         return sorted({resource_kind(resource.kind).service for resource in self.resources} - {""})
 
 
+def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
+    """Return the union of the requests."""
+    every = any(request.topics is None for request in wants)
+    return SnapshotRequest(
+        None if every else tuple(dict.fromkeys(name for request in wants for name in request.topics or ())),
+        any(request.configs for request in wants),
+        any(request.near for request in wants),
+        tuple(dict.fromkeys(entity for request in wants for entity in request.settings)),
+        tuple(dict.fromkeys(look for request in wants for look in request.resources)),
+    )
+
+
 class Snapshot(NamedTuple):
     """What was seen. A topic that was asked for and is not in `topics` does not exist, or is in `failures`.
 

@@ -24,7 +24,7 @@ from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
@@ -32,7 +32,7 @@ from logctl.admin.quotas import quotas
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
 from logctl.admin.state.replication import FactorChanges, has_other_factor
-from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
+from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.admin.users import users

@@ -7,9 +7,9 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Change, Operation, Plan
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.changes import ChangeSettings
-from logctl.admin.topics.changes import AddPartitions, merged
+from logctl.admin.topics.changes import AddPartitions
 from logctl.client.admin.configs import Entity
 from logctl.client.names import check_name
 from logctl.common.errors import UsageError

@@ -11,7 +11,7 @@ from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
 from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
@@ -95,18 +95,6 @@ def combined(verb: str, operations: Sequence[Operation]) -> Operation:
     """Join the operations of several topics under a title such as 'create 3 topics'."""
     title = f"{verb} {len(operations)} topics"
     return operations[0] if len(operations) == 1 else CombinedOperation(title, tuple(operations))
-
-
-def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
-    """Return the union of the requests."""
-    every = any(request.topics is None for request in wants)
-    return SnapshotRequest(
-        None if every else tuple(dict.fromkeys(name for request in wants for name in request.topics or ())),
-        any(request.configs for request in wants),
-        any(request.near for request in wants),
-        tuple(dict.fromkeys(entity for request in wants for entity in request.settings)),
-        tuple(dict.fromkeys(look for request in wants for look in request.resources)),
-    )
 
 
 # -- creating --------------------------------------------------------------------------------------------------------

@@ -9,10 +9,9 @@ from typing import Final
 from logctl.admin.acls.acls import Grant, RevokeRules
 from logctl.admin.acls.rules import rule_of
 from logctl.admin.changes.operation import Operation, Plan, Risk
-from logctl.admin.changes.snapshot import observe
+from logctl.admin.changes.snapshot import merged, observe
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.changes import merged
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline

@@ -11,9 +11,8 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, merged, topics_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

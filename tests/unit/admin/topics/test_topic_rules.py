@@ -9,13 +9,13 @@ from unit.admin.topics.test_topic_plans import snapshot, topic
 from unit.admin.topics.test_trim_plans import snapshot as logs
 
 from logctl.admin.changes.operation import Change, Plan, Risk
-from logctl.admin.changes.snapshot import Partition, Resource, SnapshotRequest
+from logctl.admin.changes.snapshot import Partition, Resource, SnapshotRequest, merged
 from logctl.admin.configs.changes import Append, ChangeSettings, Subtract
 from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes
 from logctl.admin.consequences import elections, topics
 from logctl.admin.topics import changes, min_isr, recreation, repeated_creation, tier_metadata
 from logctl.admin.topics.alter import AlterTopic
-from logctl.admin.topics.changes import AddPartitions, CombinedOperation, CreateTopic, DeleteTopics, merged
+from logctl.admin.topics.changes import AddPartitions, CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.delete_records import Trim, cut_of
 from logctl.admin.topics.elections import Elect, ElectionType
 from logctl.admin.topics.trim_policy import CompactedTopic

@@ -11,9 +11,8 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.services.sql.admin.definitions.rules import DefinitionEdit, label
