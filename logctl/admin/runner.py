@@ -27,7 +27,14 @@ from logctl.admin.changes.guard import (
     rule,
     rules_refusal,
 )
-from logctl.admin.changes.operation import DeletionBackup, Operation, Plan, Unresolved, refuse_other_services
+from logctl.admin.changes.operation import (
+    SAVE_FIRST,
+    DeletionBackup,
+    Operation,
+    Plan,
+    Unresolved,
+    refuse_other_services,
+)
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import ResourceKind, resource_kind
 from logctl.admin.changes.snapshot import Resource, observe
@@ -39,7 +46,15 @@ from logctl.admin.rules.plan_check import rules_check
 from logctl.admin.sharing.topics import OPEN_WORK, STATE_TOPIC, discover_ahead
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, StalePlan, Unreachable, UsageError
+from logctl.common.errors import (
+    Cancelled,
+    DeadlineExceeded,
+    Declined,
+    LogctlError,
+    StalePlan,
+    Unreachable,
+    UsageError,
+)
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
@@ -82,8 +97,15 @@ class ChangeRun:
         self.origin = origin
         self.plan = plan if left is None else _only(plan, left)
         self.whole_plan = plan
+        self.step_numbers: Sequence[int] = ()
+        """For steps that were planned again, their numbers in the plan that is resumed."""
         self._left = left
         self._was_asked = False
+
+    @property
+    def due_numbers(self) -> Sequence[int]:
+        """The number in `whole_plan` of each step of `plan`."""
+        return self._left.steps if self._left else range(len(self.plan.steps))
 
     def validate(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
@@ -190,7 +212,7 @@ class ChangeRun:
             broken_rules=broken_rules,
         )
         if self.origin.resumes is not None:
-            return journal_to_write(session).resume(self.origin.resumes, circumstances)
+            return journal_to_write(session).resume(self.origin.resumes, circumstances, self.step_numbers)
         return journal_to_write(session).begin(self.whole_plan, circumstances)
 
 
@@ -240,10 +262,11 @@ def with_saved_deletions(plan: Plan, session: Session) -> Plan:
 
 def plan_or_continue(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
     """Continue the operation's interrupted plan, if the journal has such a plan and it is not stale. Otherwise plan the
-    operation anew."""
+    operation anew. Another machine's plan is never continued here: -y confirms the command, not a plan that may be
+    forged."""
     if isinstance(operation, _Continuable):
         operation.check()
-        if (record := operation.interrupted(session)) is not None:
+        if (record := operation.interrupted(session)) is not None and not record.is_foreign:
             with suppress(StalePlan):
                 run = plan_resume(session, record, origin)
                 session.front_end.note(f"continuing the interrupted plan {record.plan_id} from the audit journal")
@@ -324,13 +347,40 @@ def _left_of(
 def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
     """Return the run of what is left of a plan of the journal. Nothing is left of a plan that ended as done, even if
     the old state is back. Raises as `resume_plan`."""
+    from logctl.admin.changes.team.review import claimed_plan, refusing_nonsense, with_claimed_author
+
+    if not record.is_foreign:
+        return _rechecked(_rest_of(session, with_claimed_author(record.plan(), record), record, origin))
+    with refusing_nonsense(record):
+        return _rechecked(_taken_over(_rest_of(session, claimed_plan(record), record, origin), record))
+
+
+def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
+    """Return the run in which the due steps of another machine's plan are planned again."""
+    from logctl.admin.changes.team.review import review_wants, reviewed, with_claimed_author
+    from logctl.admin.changes.team.shared_actions import AUTHOR_SAVES
+
+    session, due = claimed.session, claimed.plan
+    plan, indexes = reviewed(record, due, observe(session, review_wants(due.steps)))
+    plan = with_saved_deletions(with_claimed_author(plan, record), session)
+    warnings = [*due.warnings, *plan.warnings]
+    is_saved = any(SAVE_FIRST in step.arguments for step in plan.steps)
+    if not is_saved and any(step.arguments.get(AUTHOR_SAVES) for step in due.steps):
+        warnings.append("the plan's author would have saved the records in a backup store first; this run does not")
+    every = Remaining(tuple(range(len(plan.steps))))
+    run = ChangeRun(session, plan._replace(warnings=tuple(warnings)), claimed.origin, every)
+    run.step_numbers = [claimed.due_numbers[index] for index in indexes]
+    return run
+
+
+def _rest_of(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> ChangeRun:
     from logctl.admin.changes.history import DONE
 
-    plan, source = record.plan(), f"plan {record.plan_id}"
+    source = f"plan {record.plan_id}"
     run = _left_of(session, plan, source, origin, record.done, tuple(record.steps))
     if record.outcome == DONE and run.plan.steps:
         return _left_of(session, plan._replace(steps=(), changes=()), source, origin, ())
-    return _rechecked(run)
+    return run
 
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:

@@ -9,6 +9,7 @@
 The name is the resource's, or the context's where a plan changes several resources. `--confirm NAME` stands for -y
 everywhere, and a wrong NAME is refused everywhere: a script that means another cluster or topic is stopped. With
 LOGCTL_READ_ONLY=1, and on a cluster whose id is not the one that the context expects, every change is refused.
+A plan that is taken over from another machine needs -y or a yes even if it is safe.
 
 A change that breaks the site's rules (admin/rules) is refused unless a reason overrides the rules. The reason replaces
 no confirmation, and does not help while a context's rules cannot be read.
@@ -115,7 +116,7 @@ def _confirmation_needed(plan: Plan, facts: Facts) -> GuardDecision:
             return GuardDecision(GuardVerdict.ASK_NAME, name=name)
         sentence = f"cannot {plan.title} without --confirm; -y is not enough for this change"
         return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
-    if facts.yes or (facts.level == NONE and not risky):
+    if facts.yes or (facts.level == NONE and not risky and not plan.is_taken_over):
         return GuardDecision(GuardVerdict.GO)
     if facts.interactive:
         return GuardDecision(GuardVerdict.ASK)

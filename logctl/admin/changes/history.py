@@ -61,6 +61,7 @@ class JournalledPlan:
         self.document: Mapping[str, Any] = planned["plan"]
         self.is_foreign = bool(planned.get("foreign"))
         """The plan was read from a shared cluster, so nothing in it can be trusted."""
+        self.is_continued_elsewhere = False
         self.steps: dict[int, StepRecord] = {}
         self.verified: dict[Resource, State] = {}
         self.restored: set[str] = set()
@@ -135,8 +136,24 @@ class JournalledPlan:
 
     # -- one entry after the other -----------------------------------------------------------------------------------
 
+    def accepts_foreign(self, cluster_id: str | None, step: int | None = None) -> bool:
+        """Return whether another machine can have worked on this plan, and on this step. Any other claim could make a
+        resume repeat or skip a step that only this machine can run."""
+        steps = self.document["steps"]
+        if cluster_id != self.cluster_id or (step is not None and step >= len(steps)):
+            return False
+        if self.is_foreign:
+            return True
+        from logctl.admin.changes.team.shared_actions import SHARED_ARGUMENTS, can_take_over
+
+        return can_take_over(self.document) and (step is None or steps[step]["action"] in SHARED_ARGUMENTS)
+
     def add(self, entry: Mapping[str, Any]) -> None:
         """Apply the plan's next journal entry. Raises LookupError, TypeError or ValueError for a malformed entry."""
+        if entry.get("foreign"):
+            if not self.accepts_foreign(entry["cluster_id"], entry.get("step")):
+                return
+            self.is_continued_elsewhere = True
         handle = {
             "resumed": self._on_resumed,
             "begun": self._on_begun,
@@ -173,8 +190,11 @@ class JournalledPlan:
         self.steps[int(entry["step"])] = StepRecord(UNKNOWN, (entry["error"]["message"],))
 
     def _on_verified(self, entry: Mapping[str, Any]) -> None:
-        for resource in entry["resources"]:
-            self.verified[Resource(resource["kind"], resource["name"])] = resource["seen"]
+        """Note the states. An undo relies on the topic ids that this machine saw, so another machine replaces none."""
+        may_replace = self.is_foreign or not entry.get("foreign")
+        for item in entry["resources"]:
+            if (resource := Resource(item["kind"], item["name"])) not in self.verified or may_replace:
+                self.verified[resource] = item["seen"]
 
     def _on_remains(self, entry: Mapping[str, Any]) -> None:
         self.remaining.append(entry["consequence"])
@@ -239,11 +259,13 @@ class History(NamedTuple):
     def _is_undo(self, record: JournalledPlan) -> bool:
         """Return whether the plan is an undo. The undo of an undo applies the change again, and so counts as a
         change."""
-        if record.undoes is None:
-            is_rollback = any(step["arguments"].get("is_rollback") for step in record.document["steps"])
-            return is_rollback or record.command.split()[1:3] == ["reassign", "rollback"]
-        undone = next((other for other in self.records if other.plan_id == record.undoes), None)
-        return undone is None or not self._is_undo(undone)
+        unvisited, is_inverted = {other.plan_id: other for other in self.records}, False
+        while record.undoes is not None:
+            if record.undoes not in unvisited:  # the plan has expired, or forged plans undo each other
+                return not is_inverted
+            record, is_inverted = unvisited.pop(record.undoes), not is_inverted
+        is_rollback = any(step["arguments"].get("is_rollback") for step in record.document["steps"])
+        return (is_rollback or record.command.split()[1:3] == ["reassign", "rollback"]) != is_inverted
 
     def find(self, wanted: str) -> JournalledPlan:
         """Return the plan with this id or unique id prefix, or the newest plan for 'last'. Raises UsageError."""
@@ -271,7 +293,7 @@ def read_history(journal: Journal) -> History:
     for record in records.values():
         record.running = record.outcome is None and journal.is_running(record.plan_id)
         undone = records.get(record.undoes or "")
-        if undone is not None and record.outcome == DONE:
+        if undone and record.outcome == DONE and (not record.is_foreign or undone.accepts_foreign(record.cluster_id)):
             undone.undone_by = record.plan_id
             undone.undone_whole = not record.document.get("warnings")
     return History(tuple(records.values()), damaged)

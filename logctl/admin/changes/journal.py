@@ -99,9 +99,10 @@ class Journal:
         """Return a recorder of a plan that is about to be carried out."""
         return Recording(self, plan, circumstances)
 
-    def resume(self, plan_id: str, circumstances: Invocation) -> Recording:
-        """Return a recorder that goes on with the entries of a plan."""
-        return Recording(self, None, circumstances, plan_id)
+    def resume(self, plan_id: str, circumstances: Invocation, step_numbers: Sequence[int] = ()) -> Recording:
+        """Return a recorder that goes on with the entries of a plan. `step_numbers`: the number in that plan of each
+        step that runs, if the steps were planned again."""
+        return Recording(self, None, circumstances, plan_id, step_numbers)
 
     def append(self, entry: Mapping[str, Any]) -> None:
         """Add one entry and flush it to the disk. Raises Unwritable."""
@@ -228,8 +229,14 @@ class Recording(Recorder):
     """The executor's recorder: writes down one run of one plan."""
 
     def __init__(
-        self, journal: Journal, plan: Plan | None, circumstances: Invocation, plan_id: str | None = None
+        self,
+        journal: Journal,
+        plan: Plan | None,
+        circumstances: Invocation,
+        plan_id: str | None = None,
+        step_numbers: Sequence[int] = (),
     ) -> None:
+        self._step_numbers = step_numbers
         self._journal = journal
         self._plan = plan
         self._circumstances = circumstances
@@ -286,6 +293,8 @@ class Recording(Recorder):
             self._lock = None
 
     def _write(self, event: str, **more: Any) -> None:
+        if "step" in more and self._step_numbers:
+            more["step"] = self._step_numbers[more["step"]]
         self._journal.append({"id": self.plan_id, "at": entry_time(), "event": event, **more})
 
 

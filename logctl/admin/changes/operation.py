@@ -81,7 +81,8 @@ class Plan(NamedTuple):
     preview; they hold current figures, so a plan that is read from a file gets new ones. `services`: the URLs of the
     services that it was planned against, and `service_ids` their identities. `aims`: what the operator asked
     for, by kind of resource, as JSON data for that kind's `check_aim`. `stage_ends`: in the plan of a whole playbook,
-    the number of steps up to the end of each of its changes."""
+    the number of steps up to the end of each of its changes. `is_taken_over`: the plan rests on journal entries of
+    another machine, so it is always shown and confirmed."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -96,6 +97,7 @@ class Plan(NamedTuple):
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     aims: Mapping[str, Any] = MappingProxyType({})
     stage_ends: tuple[int, ...] = ()
+    is_taken_over: bool = False
 
     @property
     def risk(self) -> Risk:

@@ -24,7 +24,7 @@ from logctl.admin.changes.operation import (
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import resource_kind
-from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.changes.state_check import (
     ChangeState,
     about,
@@ -40,7 +40,7 @@ from logctl.security.secrets import concealed
 
 
 class UndoPlan(NamedTuple):
-    """Undo what was done of a plan in the journal."""
+    """Undo what was done of a plan in the journal. For another machine's plan, see `team/review.py`."""
 
     record: JournalledPlan
 
@@ -49,12 +49,39 @@ class UndoPlan(NamedTuple):
         self.record.plan()
 
     def wants(self) -> SnapshotRequest:
-        return self.record.plan().wants
+        if not self.record.is_foreign:
+            return self.record.plan().wants
+        from logctl.admin.changes.team.review import claimed_plan, refusing_nonsense, review_wants
+
+        with refusing_nonsense(self.record):
+            claimed = claimed_plan(self.record)
+            return merged([claimed.wants, review_wants(step.undo for step in claimed.steps if step.undo)])
 
     def plan(self, snapshot: Snapshot) -> Plan:
         """Plan the undo. Raises StalePlan if a resource has changed since the plan, OperationFailed if no completed
         step is reversible, and UsageError on another cluster."""
-        plan = self.record.plan()
+        from logctl.admin.changes.team.review import claimed_plan, refusing_nonsense, reviewed, with_claimed_author
+
+        record = self.record
+        if not record.is_foreign:
+            return with_claimed_author(self._reversed(record.plan(), snapshot), record)
+        with refusing_nonsense(record):
+            claimed = claimed_plan(record)
+            settings = {
+                entity: snapshot.settings[entity] for entity in snapshot.settings.keys() & claimed.wants.settings
+            }
+            due = self._reversed(claimed, snapshot._replace(settings=settings))
+            undo, _ = reviewed(record, due, snapshot)
+        # In the journal, the warnings of an undo mean that the undo is partial.
+        undo = undo._replace(
+            title=f"{undo.title}, to undo {record.plan_id}",
+            summary=undo.warnings,
+            warnings=due.warnings,
+            notes=() if undo.steps else (f"plan {record.plan_id} has nothing to undo",),
+        )
+        return with_claimed_author(undo, record)
+
+    def _reversed(self, plan: Plan, snapshot: Snapshot) -> Plan:
         plan = plan._replace(changes=tuple(_restorable(self._as_created(change)) for change in plan.changes))
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
         refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")

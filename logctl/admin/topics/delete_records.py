@@ -104,7 +104,7 @@ class Trim(NamedTuple):
                 cuts[place] = offset, state
         trims = {topic: _step(topic, cuts) for topic in dict.fromkeys(topic for topic, _ in cuts)}
         compacted = {name: topic for name, topic in self.compacted.items() if name in trims or topic.is_left_open}
-        steps = [_with_policy(step, compacted[name].own) if name in compacted else step for name, step in trims.items()]
+        steps = [with_policy(step, compacted[name].own) if name in compacted else step for name, step in trims.items()]
         return Plan(
             title,
             changes=tuple(
@@ -120,7 +120,8 @@ class Trim(NamedTuple):
         ).with_implied_changes()
 
 
-def _with_policy(step: Step, own: OwnSettings) -> Step:
+def with_policy(step: Step, own: OwnSettings) -> Step:
+    """Return the trim of a compacted topic, which has the settings `own` before and afterwards."""
     sentence = f"{step.sentence}; meanwhile the topic has cleanup.policy=compact,delete and no retention limits"
     return step._replace(sentence=sentence, arguments={**step.arguments, "own_settings": dict(own)})
 

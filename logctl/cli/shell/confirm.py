@@ -19,11 +19,11 @@ from logctl.common.errors import Declined, UsageError
 
 def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool = False) -> Confirmation:
     """Return the answer to go ahead with. A question follows the preview; without a question only the warnings are
-    printed, unless `verbose`. Raises Declined when the plan may not run."""
+    printed, unless `verbose` or the plan is taken over. Raises Declined when the plan may not run."""
     answer = Confirmation(yes, name, can_ask())
     decision = run.guard_decision(answer)
     is_asked = decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
-    if is_asked or verbose:
+    if is_asked or verbose or run.plan.is_taken_over:
         run.assess()
         _show(run.plan, verbose)
     else:

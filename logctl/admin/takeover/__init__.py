@@ -1,0 +1,1 @@
+"""Plans the steps of another machine again, so that their preview rests on the live cluster alone."""

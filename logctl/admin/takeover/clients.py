@@ -1,0 +1,101 @@
+"""Reviews the steps that concern clients: their groups, transactions, ACLs, quotas and users."""
+
+from __future__ import annotations
+
+from logctl.admin.acls.acls import Grant, RevokeRules, RulesArguments
+from logctl.admin.acls.rules import entry_of, rule_from, rule_of
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.changes.team.review import StepOperation, reviews
+from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments
+from logctl.admin.groups.members import RemoveMemberArguments, member_resource, remove
+from logctl.admin.groups.operations import (
+    DeleteGroups,
+    DeleteOffsets,
+    group_resource,
+    moves_text,
+    moving,
+    positions,
+    state_of_group,
+)
+from logctl.admin.groups.reset import with_removal
+from logctl.admin.quotas.quotas import ChangeQuota, QuotaArguments, subject_from
+from logctl.admin.topics.changes import CombinedOperation
+from logctl.admin.transactions.transactions import AbortArguments, AbortHanging, Terminate, TerminateArguments
+from logctl.admin.users.users import DeleteUser, DeleteUserArguments
+
+
+@reviews("group.set_offsets")
+def offsets(arguments: SetOffsetsArguments) -> Operation:
+    group = arguments["group"]
+    wanted = {(topic, number): offset for topic, number, offset in arguments["offsets"] if offset is not None}
+    deleted = tuple((topic, (number,)) for topic, number, offset in arguments["offsets"] if offset is None)
+    title, wants = f"change the offsets of group {group}", SnapshotRequest(resources=(group_resource(group),))
+
+    def plan(snapshot: Snapshot) -> Plan:
+        state = state_of_group(snapshot, group)
+        change, step = moving(group, state, wanted, f"reset group {group}: {moves_text(positions(state), wanted)}")
+        if state is not None and arguments.get("remove_members"):
+            change, step = with_removal(change, step, state)
+        return Plan(title, (change,), (step,), wants=wants)
+
+    setting = [StepOperation(wants, plan)] if wanted else []
+    deleting = [DeleteOffsets(group, deleted, if_exists=True)] if deleted else []
+    return CombinedOperation(title, (*setting, *deleting))
+
+
+@reviews("group.delete")
+def group_deletion(arguments: GroupArguments) -> Operation:
+    return DeleteGroups((arguments["group"],), if_exists=True)
+
+
+@reviews("member.remove")
+def member_removal(arguments: RemoveMemberArguments) -> Operation:
+    group, member = arguments["group"], arguments["member"]
+    resource = member_resource(member, group)
+    title, wants = f"remove members of group {group}", SnapshotRequest(resources=(resource,))
+
+    def plan(snapshot: Snapshot) -> Plan:
+        snapshot.raise_failure(resource.name)
+        if (state := snapshot.states.get(resource)) is None:
+            return Plan(title)
+        sentence = f"remove {state['who']} ({state['instance'] or member}) from group {group}"
+        seen = RemoveMemberArguments(group=group, member=member, instance=state["instance"], type=state["type"])
+        step = Step(remove.name, sentence, seen, Risk.DISRUPTIVE)
+        return Plan(title, (Change(resource, state, None),), (step,), wants=wants)
+
+    return StepOperation(wants, plan)
+
+
+@reviews("transaction.abort")
+def abort(arguments: AbortArguments) -> Operation:
+    """Abort the transaction only if it hangs: the author's --force is not the choice of this operator."""
+    return AbortHanging(arguments["topic"], arguments["partition"], arguments["start_offset"])
+
+
+@reviews("transaction.terminate")
+def termination(arguments: TerminateArguments) -> Operation:
+    return Terminate(arguments["transactional_id"])
+
+
+@reviews("acl.grant")
+def grant(arguments: RulesArguments) -> Operation:
+    """Grant the ACLs in the spelling by which risks and rules know them. An undo may restore an ACL without effect,
+    which the command's own check would refuse."""
+    granting = Grant(tuple(rule_of(entry_of(rule_from(fields))) for fields in arguments["rules"]))
+    return StepOperation(granting.wants(), granting.plan)
+
+
+@reviews("acl.revoke")
+def revocation(arguments: RulesArguments) -> Operation:
+    return RevokeRules(tuple(map(rule_from, arguments["rules"])))
+
+
+@reviews("quota.change")
+def quota(arguments: QuotaArguments) -> Operation:
+    return ChangeQuota(subject_from(arguments["entity"]), arguments["limits"])
+
+
+@reviews("user.delete")
+def user_deletion(arguments: DeleteUserArguments) -> Operation:
+    return DeleteUser(arguments["name"], tuple(arguments.get("mechanisms", ())), if_exists=True)

@@ -1,0 +1,137 @@
+"""Reviews the steps that move replicas, and the throttles around those steps."""
+
+from __future__ import annotations
+
+from logctl.admin.balance.waves import ReplicaMove
+from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.changes.team.review import StepOperation, reviews
+from logctl.admin.listings.units import rate_text
+from logctl.admin.moves.cancel import CancelArguments, CancelMoves
+from logctl.admin.moves.held import every_partition
+from logctl.admin.moves.limits import GATES
+from logctl.admin.moves.log_dir_moves import LogDirArguments, move_to_log_dirs
+from logctl.admin.moves.owned_throttles import ClaimArguments, SetThrottlesArguments, ThrottleClaim, throttled
+from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, arguments_of, held, targets_in
+from logctl.admin.moves.schedule import wave_sentence
+from logctl.admin.moves.wave_run import move_replicas
+from logctl.admin.topics.partitions import place_text
+from logctl.admin.wording import listed
+from logctl.client.positions import by_topic
+from logctl.common.amounts import is_small_rate
+
+
+def _after_wave(snapshot: Snapshot, arguments: MoveArguments) -> Snapshot:
+    """Return the snapshot in which the wave's partitions have their new replicas."""
+    targets, topics = targets_in(arguments), dict(snapshot.topics)
+    for name in by_topic(targets).keys() & topics.keys():
+        partitions = (
+            partition._replace(replicas=targets.get((name, partition.number), partition.replicas))
+            for partition in topics[name].partitions
+        )
+        topics[name] = topics[name]._replace(partitions=tuple(partitions))
+    return snapshot._replace(topics=topics)
+
+
+@reviews("replicas.move", leaves=_after_wave)
+def wave(arguments: MoveArguments) -> Operation:
+    """Move the partitions that still exist. The undo returns to where they are now, or are moving to."""
+    targets = targets_in(arguments)
+    topics = tuple(by_topic(targets))
+
+    def plan(snapshot: Snapshot) -> Plan:
+        snapshot.raise_any_failure()
+        named = snapshot._replace(topics={name: snapshot.topics[name] for name in topics if name in snapshot.topics})
+        moves, origins = [], []
+        for partition in every_partition(named, snapshot.states.get(MOVES) or {}):
+            if target := targets.get(partition.place):
+                moves.append(ReplicaMove(partition.place, partition.settled, target, -1))
+                origin = partition.settled if partition.target == target else partition.target
+                origins.append(TargetReplicas(partition.place, origin))
+        changes = tuple(
+            Change(held(move.place), {"brokers": sorted(move.before)}, {"brokers": sorted(move.after)})
+            for move in moves
+        )
+        forth = {**arguments, **arguments_of(TargetReplicas(move.place, move.after) for move in moves)}
+        back = {**arguments, **arguments_of(origins)}
+        names, pace = listed(place_text(move.place) for move in moves), _pace_text(arguments)
+        undo = Undo(move_replicas.name, f"move {names} back{pace}", back, Risk.DISRUPTIVE)
+        step = Step(move_replicas.name, wave_sentence(moves) + pace, forth, Risk.DISRUPTIVE, undo=undo)
+        return _plan_of("move replicas", changes, step)
+
+    return StepOperation(SnapshotRequest(topics, resources=(MOVES,)), plan)
+
+
+def _pace_text(arguments: MoveArguments) -> str:
+    """Describe the rate that a wave sets, which need not be the rate of the plan's other steps."""
+    if not (throttle := arguments.get("throttle")):
+        return ""
+    return f", throttled to {rate_text(throttle['bytes_per_s'])}{' at first' if throttle['adapts'] else ''}"
+
+
+@reviews("move.cancel")
+def cancellation(arguments: CancelArguments) -> Operation:
+    places = by_topic((topic, number) for topic, number in arguments["partitions"])
+    return CancelMoves(places, GATES, keeps_throttles=True)
+
+
+@reviews("replica-dir.move")
+def log_dir_move(arguments: LogDirArguments) -> Operation:
+    broker = arguments["broker"]
+    rows = {Resource("replica-dir", f"{row[0]}:{row[1]}@{broker}"): row for row in arguments["replicas"]}
+
+    def moving(paths: dict[Resource, str]) -> Undo:
+        moves = ", ".join(f"{resource.name.partition('@')[0]} to {path}" for resource, path in paths.items())
+        wanted = LogDirArguments(broker=broker, replicas=[[*rows[replica][:2], paths[replica]] for replica in paths])
+        return Undo(move_to_log_dirs.name, f"on broker {broker}, move {moves}", wanted, Risk.DISRUPTIVE)
+
+    def plan(snapshot: Snapshot) -> Plan:
+        now = {replica: state["path"] for replica in rows if (state := snapshot.states.get(replica))}
+        paths = {replica: rows[replica][2] for replica in now}
+        changes = tuple(
+            Change(replica, {"path": path} if path else {}, {"path": paths[replica]}) for replica, path in now.items()
+        )
+        step = Step(*moving(paths), undo=moving({replica: now[replica] or paths[replica] for replica in now}))
+        return _plan_of(f"move replicas between the log directories of broker {broker}", changes, step)
+
+    return StepOperation(SnapshotRequest(resources=tuple(rows)), plan)
+
+
+@reviews("throttles.set")
+def throttling(arguments: SetThrottlesArguments) -> Operation:
+    claim, limit, lift = _throttle_actions(arguments, replaces=arguments["replaces"])
+    return ReadyPlan(_plan_of("", (Change(claim.resource, {}, {}),), Step(*limit, undo=lift)))
+
+
+@reviews("throttles.restore")
+def unthrottling(arguments: ClaimArguments) -> Operation:
+    claim, limit, lift = _throttle_actions(arguments, replaces=False)
+    step = Step(*lift, undo=lift if claim.plan_id else limit)
+    return ReadyPlan(_plan_of("", (Change(claim.resource, {}, {}),), step))
+
+
+def _throttle_actions(arguments: ClaimArguments, *, replaces: bool) -> tuple[ThrottleClaim, Undo, Undo]:
+    """Return the claim, and the actions that set and restore its throttles. The cluster no longer shows the earlier
+    values, so the sentence names each value that is claimed."""
+    claim = ThrottleClaim(**arguments["claim"])
+    steps = throttled(Plan(""), claim, replaces=replaces, is_implied=arguments.get("implied", False)).steps
+    limit, lift = (Undo(step.action, step.sentence, step.arguments) for step in steps)
+    earlier = [
+        f"{setting}={value} on {kind} {name}"
+        for kind, entities in (("broker", claim.rates), ("topic", claim.lists))
+        for name, values in entities.items()
+        for setting, value in values.items()
+        if value
+    ]
+    rates = [int(rate) for values in claim.rates.values() for rate in values.values() if rate]
+    restored = ", ".join(earlier) or f"none on brokers {listed(claim.rates)}"
+    lift = lift._replace(sentence=f"{lift.sentence}: {restored}", risk=_risk(rates))
+    return claim, limit._replace(risk=_risk([claim.bytes_per_s])), lift
+
+
+def _risk(rates: list[int]) -> Risk:
+    return Risk.DISRUPTIVE if any(map(is_small_rate, rates)) else Risk.SAFE
+
+
+def _plan_of(title: str, changes: tuple[Change, ...], step: Step) -> Plan:
+    return joined_plans(title, [Plan("", changes, (step,))] if changes else [], None)
