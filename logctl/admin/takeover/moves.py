@@ -38,6 +38,8 @@ def wave(arguments: MoveArguments) -> Operation:
     """Move the partitions that still exist. The undo returns to where they are now, or are moving to."""
     targets = targets_in(arguments)
     topics = tuple(by_topic(targets))
+    arguments = arguments.copy()
+    arguments.pop("factor_topics", None)  # the preview must warn of a changed replication factor
 
     def plan(snapshot: Snapshot) -> Plan:
         snapshot.raise_any_failure()

@@ -118,6 +118,7 @@ SHARED_ARGUMENTS: Final[Mapping[str, Shape]] = {
         throttle=object_of({"bytes_per_s": integer(1), "adapts": FLAG, "rates": mapping_of(_BROKER, _RATE)}),
         later=row_of(integer(), integer()),
         request=NAME,
+        factor_topics=list_of(TOPIC),
     ),
     "move.cancel": object_of({"partitions": _PLACES}),
     "replica-dir.move": object_of({"broker": INT32, "replicas": list_of(row_of(TOPIC, INT32, NAME), 1)}),
