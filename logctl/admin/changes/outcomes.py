@@ -67,7 +67,7 @@ def _throttles_removed(name: str, seen: Mapping[str, Any]) -> str:
     brokers = f"broker{'s' if len(rates) > 1 else ''} {', '.join(sorted(rates, key=int))}"
     return (
         f"{removed}, but another throttle stays on {brokers} (lowest rate: {rate_text(min(rates.values()))}); "
-        "`logctl reassign throttle clear --all` removes it"
+        "if no other move needs it, `logctl reassign throttle clear --all` removes it"
     )
 
 

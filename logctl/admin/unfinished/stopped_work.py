@@ -16,14 +16,13 @@ from logctl.admin.changes.state_check import ChangeState, standings, state_of
 from logctl.admin.changes.team.cluster_plans import plans_in
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.open_work import CLOSED_RUNS
+from logctl.admin.changes.team.shared_actions import ENTITY_KINDS, OBSERVED_KINDS, can_take_over
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.leftovers import claims_among
 from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.common.errors import LogctlError
 
-_COMPARED_KINDS: Final = frozenset(
-    ("acl", "all", "broker", "group", "log", "move", "partition", "quota", "replica-dir", "replicas", "topic", "user")
-)
+_COMPARED_KINDS: Final = frozenset((*ENTITY_KINDS, *OBSERVED_KINDS))
 """Resources that requests to this cluster show. An entry may be forged, so nothing else is read for it."""
 _TRANSIENT_KINDS: Final = ("throttles", "compaction")
 
@@ -44,6 +43,11 @@ class StoppedWork(NamedTuple):
     @property
     def is_settled(self) -> bool:
         return not (self.is_incomplete or self.leftover)
+
+    @property
+    def is_only_listed(self) -> bool:
+        """Whether only another machine can resume or undo the plan."""
+        return self.record is not None and self.record.is_foreign and not can_take_over(self.record.document)
 
     def __str__(self) -> str:
         return f"{'plan' if self.record else 'playbook run'} {self.work_id} of {self.by}"

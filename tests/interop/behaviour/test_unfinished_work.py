@@ -82,7 +82,7 @@ class Site:
     def remedies(self):
         [health] = self.operator.json("cluster", "health", code=None)["clusters"]
         causes = [cause for cause in health["causes"] if cause["kind"] == "change-abandoned"]
-        return [remedy["command"] for cause in causes for remedy in cause["remedies"]]
+        return [remedy["command"].partition(" -b ")[0] for cause in causes for remedy in cause["remedies"]]
 
 
 @pytest.fixture
