@@ -1,5 +1,4 @@
-"""The record formats and customary topic names of Kafka Connect, schema registries, MirrorMaker 2 and logctl SQL.
-Pure."""
+"""The record formats and customary topic names of Kafka Connect, schema registries, MirrorMaker 2 and logctl. Pure."""
 
 from __future__ import annotations
 
@@ -173,6 +172,13 @@ SERVICE_FORMATS: Final = (
         "a logctl SQL query's state",
         r"_logctl_changelog_\w+",
         _is_sql_changelog_record,
+        is_renamable=False,
+    ),
+    ServiceFormat(
+        "team",
+        "logctl's shared journal or rules",
+        "_logctl_(journal|state|rules)",
+        lambda key, value: True,  # the names are reserved, and readers skip malformed records
         is_renamable=False,
     ),
     _mirror_maker_format(HEARTBEATS_ROLE, r"(.+\.)?heartbeats"),

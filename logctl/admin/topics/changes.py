@@ -16,6 +16,7 @@ from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
+from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.wording import counted
 from logctl.client.admin.topics import (
@@ -382,8 +383,9 @@ class DeleteTopics(NamedTuple):
             raise unknown_topics(absent, snapshot.names or tuple(snapshot.topics))
         spared = set() if self.internal else {name for name, topic in snapshot.topics.items() if topic.internal}
         named = [name for name in self.names if name in snapshot.topics]
+        skipped = () if self.internal else spared.union(TEAM_TOPICS)
         matched = match_topics(
-            self.patterns, snapshot.topics, named=named, internal=spared, regex=self.regex, missing_ok=self.if_exists
+            self.patterns, snapshot.topics, named=named, internal=skipped, regex=self.regex, missing_ok=self.if_exists
         )
         if refused := [name for name in named if name in spared]:
             raise _not_ours(refused[0])

@@ -1,4 +1,4 @@
-"""Topics that hold the state of a service or of tiered storage.
+"""Topics that hold the state of a service, of a team or of tiered storage.
 
 Brokers do not mark these topics as internal. They are recognised by their settings and records
 (`client/service_topics.py`), by a reserved name, and by the descriptions of the services that have run on this machine.
@@ -11,6 +11,7 @@ from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from logctl.admin.plugins import StateTopic, plugins
+from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.service_records import customary_format
@@ -24,7 +25,27 @@ _OF_TIER: Final = StateTopic(
     loss="the records of tiered topics that are only in remote storage become unreadable",
     growth="brokers will look for the metadata of remote segments in the wrong partitions",
 )
-_TOPICS: Final = {topic.role: topic for topic in (*(t for plugin in plugins() for t in plugin.topics), _OF_TIER)}
+_OF_TEAM: Final = tuple(
+    StateTopic(role, text, loss, growth="logctl never reads the new partitions", pattern=name)
+    for name, role, text, loss in (
+        (
+            JOURNAL_TOPIC,
+            "team journal",
+            "the team's journal",
+            "operators can no longer list or undo each other's changes",
+        ),
+        (
+            STATE_TOPIC,
+            "team state",
+            "the team's unfinished work, mutes and allowed delays",
+            "these are lost, and sharing ends",
+        ),
+        (RULES_TOPIC, "team rules", "the team's rules", "the rules are lost for all operators"),
+    )
+)
+_TOPICS: Final = {
+    topic.role: topic for topic in (*(t for plugin in plugins() for t in plugin.topics), _OF_TIER, *_OF_TEAM)
+}
 
 
 class ServiceTopic(NamedTuple):
