@@ -37,7 +37,7 @@ class Connection(Nouns):
     def __init__(self, sessions: Sessions) -> None:
         super().__init__(sessions)
         self._sessions = sessions
-        self.audit = Audit(sessions)
+        self.audit: Audit = Audit(sessions)
         self.group_delay = GroupDelays(sessions)
         self.playbook = Playbooks(sessions)
 
@@ -57,7 +57,7 @@ class Connection(Nouns):
 
     @hints_in_tracebacks()
     def undo(self, change_id: str) -> Plan:
-        """Plan the undo of a change. `change_id` is its id in the journal, or 'last' for this cluster's newest."""
+        """Plan the undo of a change. `change_id` is its id, or 'last' for this machine's newest on this cluster."""
         record = history_for(self._sessions, change_id).to_undo(change_id)
         with self._session_of(record) as session:
             return Plan(self._sessions, plan_undo(session, record, Origin("logctl audit undo")))

@@ -1,4 +1,4 @@
-"""logctl audit: list, show, resume, undo. What was changed from this machine, and the way on or back."""
+"""logctl audit: list, show, resume, undo. The catalogue adds share and unshare."""
 
 from __future__ import annotations
 
@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from logctl.admin.catalogue import audit as catalogue
 from logctl.admin.changes.consequence import consequences_cell
 from logctl.admin.changes.listing import (
     LISTED,
+    TEAM_COLUMNS,
     UNNAMED,
     OfJournal,
     ShownPlan,
@@ -23,24 +25,63 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
+from logctl.cli.shell.registered import add_changes
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import History
+    from collections.abc import Callable
+
+    from logctl.admin.changes.history import History, JournalledPlan
+    from logctl.admin.changes.journal import Journal
+    from logctl.admin.contexts.session import Session
     from logctl.admin.contexts.target import ClusterTarget
+    from logctl.admin.runner import ChangeRun, Origin
 
 PlanId = Annotated[
     str | None,
     typer.Argument(
         metavar="ID",
-        help="Id of a change from `logctl audit list`, a prefix of the id, or 'last' for the cluster's newest.",
+        help="Id of a change from `logctl audit list`, a prefix of the id, or 'last' for this machine's newest.",
     ),
 ]
+Topics = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--topic",
+        metavar="PATTERN",
+        help="List only changes of this topic, or of its settings, partitions, replicas, records or ACLs.",
+    ),
+]
+Groups = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--group", metavar="PATTERN", help="List only changes of this group, or of its offsets, members or ACLs."
+    ),
+]
+Resources = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--resource",
+        metavar="PATTERN",
+        help="List only changes of resources with this kind or name, such as quota, alice or 'broker 1'.",
+    ),
+]
+Authors = Annotated[
+    list[str] | None,
+    typer.Option("--author", metavar="PATTERN", help="List only changes that this USER or USER@HOST made or resumed."),
+]
+Since = Annotated[
+    str | None,
+    typer.Option(
+        "--since", metavar="DURATION", help="Begin this long ago, such as 7d, or at a time, such as 2026-01-31T12:00Z."
+    ),
+]
+Until = Annotated[str | None, typer.Option("--until", metavar="TIME", help="End this long ago, or at a time.")]
 
 
 def register(app: typer.Typer) -> None:
     """Add `logctl audit`."""
-    help_text = "List, resume or undo cluster changes made from this machine."
-    add_group(app, "audit", help_text, list=list_command, show=show_command, resume=resume_command, undo=undo_command)
+    commands = {"list": list_command, "show": show_command, "resume": resume_command, "undo": undo_command}
+    add_changes(add_group(app, "audit", catalogue.__doc__ or "", **commands), "audit")
 
 
 SHOWN = Listing(
@@ -77,6 +118,7 @@ SHOWN = Listing(
             Column("CHANGES", lambda plan: ", ".join(f"{one['kind']} {one['name']}" for one in plan["changes"])),
             Column("REMAINING", lambda plan: consequences_cell(plan["remaining"])),
             Column("OVERRIDES", overrides_cell),
+            *TEAM_COLUMNS,
         ),
     ),
     OfJournal,
@@ -95,42 +137,69 @@ def list_command(
             help="List only the recorded cluster changes in this state, such as interrupted or done. May be repeated.",
         ),
     ] = None,
+    topic: Topics = None,
+    group: Groups = None,
+    resource: Resources = None,
+    author: Authors = None,
+    since: Since = None,
+    until: Until = None,
     limit: Annotated[
         int | None,
         typer.Option("-n", "--limit", metavar="N", help="List only the N newest recorded cluster changes.", min=1),
     ] = None,
     bootstrap: options.Bootstrap = None,
     context: options.ContextName = None,
+    command_config: options.CommandConfig = None,
+    properties: options.Properties = None,
     all_clusters: options.AllClusters = False,
 ) -> View:
-    """List the cluster changes made with logctl from this machine, the newest last.
+    """List the changes made with logctl, the newest last: this machine's, and everyone's after `logctl audit share`.
 
     -b and -C select a cluster. For a table on a terminal, so do their variables and the current context.
-    Apache Kafka's tools have no equivalent: they keep no journal of changes.
+
+    Details:
+    A change must match every filter. A repeated filter accepts any of its values. Apache Kafka's tools have no
+    equivalent: they keep no journal of changes.
 
     \b
-    Example:
+    Examples:
       logctl audit list --state interrupted
+      logctl audit list --topic orders --since 7d
     """
-    from logctl.admin.changes.history import checked_states
+    from logctl.admin.changes.history_filter import HistoryFilter
     from logctl.admin.changes.recorded_clusters import context_names
-    from logctl.cli.shell.journal_selection import records_to_list
+    from logctl.cli.shell.journal_selection import listed_target, records_to_list
 
-    history = _history()
-    wanted = checked_states(state or ())
+    wanted = HistoryFilter(
+        states=state or (),
+        topics=topic or (),
+        groups=group or (),
+        resources=resource or (),
+        authors=author or (),
+        since=since,
+        until=until,
+    )
+    local = _history()
+    journal, history = _with_team(local, listed_target(place, bootstrap, context))
     selected = records_to_list(history.records, place, bootstrap, context, all_clusters=all_clusters)
-    records = [record for record in selected if not wanted or record.state in wanted]
+    records = list(filter(wanted.accepts, selected))
     items = [listed(one) for one in records[-limit if limit else 0 :]]
     names = cache(lambda: context_names(history.records))  # only a table reads the contexts
 
     def where(plan: Any) -> object:
-        return plan["context"] or names().get(plan["cluster_id"]) or plan["bootstrap"]
+        return (
+            plan["context"]
+            or names().get(plan["cluster_id"])
+            or plan["bootstrap"]
+            or (plan["foreign"] and plan["cluster_id"])
+            or ""
+        )
 
     columns = [
         column._replace(cell=where, value=column.cell) if column.title == "WHERE" else column
         for column in LISTED.columns
     ]
-    return LISTED.view(items, **_of_journal(history))._replace(columns=columns)
+    return LISTED.view(items, **_of_journal(journal, local))._replace(columns=columns)
 
 
 @local_listing(SHOWN, connects=True)
@@ -140,6 +209,8 @@ def show_command(
     plan_id: PlanId = None,
     bootstrap: options.Bootstrap = None,
     context: options.ContextName = None,
+    command_config: options.CommandConfig = None,
+    properties: options.Properties = None,
 ) -> View:
     """Show a recorded change: who made it, the outcome of each step, and the previous state of the resources.
 
@@ -147,10 +218,18 @@ def show_command(
     Example:
       logctl audit show last
     """
+    from logctl.admin.changes.journal import Journal
+    from logctl.admin.contexts.target import recorded_target
     from logctl.cli.shell.journal_selection import listed_target
 
-    history = _history_for(_history(), plan_id, listed_target(place, bootstrap, context), is_confirmed=True)
-    return SHOWN.view([shown(history.find(required(plan_id, UNNAMED)))], **_of_journal(history))
+    wanted, target, local = required(plan_id, UNNAMED), listed_target(place, bootstrap, context), _history()
+    if wanted == "last" or local.has(wanted):
+        record = _history_for(local, wanted, target, is_confirmed=True).find(wanted)
+        if not record.is_shared:
+            return SHOWN.view([shown(record)], **_of_journal(Journal(), local))
+        wanted, target = record.plan_id if wanted == "last" else wanted, recorded_target(target, record)
+    journal, history = _with_team(local, target)
+    return SHOWN.view([shown(history.find(wanted))], **_of_journal(journal, local))
 
 
 @journal_command
@@ -161,23 +240,19 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     are changed. If a resource is in any other state, the command stops.
 
     Details:
-    The command connects to the cluster of the original change. The id 'last' selects the newest change. If that change
-    is done but the cluster's last reassignment or rolling restart was interrupted, 'last' selects the interrupted
-    change instead. A change that is done is never repeated.
+    The command connects to the cluster of the original change; for another operator's change, to the selected cluster.
+    The id 'last' selects this machine's newest change. If that change is done but the cluster's last reassignment or
+    rolling restart was interrupted, 'last' selects the interrupted change instead. A change that is done is never
+    repeated.
 
     \b
     Example:
       logctl audit resume last --dry-run
     """
-    from logctl.admin.runner import Origin, journalled_target, plan_resume
-    from logctl.cli.shell.change import carry_out
-    from logctl.cli.shell.session import connected
+    from logctl.admin.runner import plan_resume
 
-    candidates = _history().candidates(plan_id or "", for_undo=False)
-    history = _history_for(candidates, plan_id, call.target, is_confirmed=call.flags.yes)
-    record = history.to_resume(required(plan_id, UNNAMED))
-    with connected(journalled_target(call.target, record), call.timeout) as session:
-        return carry_out(plan_resume(session, record, Origin(call.flags.command)), call.flags)
+    wanted = required(plan_id, UNNAMED)
+    return _carry_out(call, plan_resume, _candidates(call, wanted, for_undo=False).to_resume(wanted), wanted)
 
 
 @journal_command
@@ -192,18 +267,45 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     Example:
       logctl audit undo last --dry-run
     """
-    from logctl.admin.runner import Origin, journalled_target, plan_undo
-    from logctl.cli.shell.change import carry_out
-    from logctl.cli.shell.session import connected
+    from logctl.admin.runner import plan_undo
 
-    candidates = _history().candidates(plan_id or "", for_undo=True)
-    history = _history_for(candidates, plan_id, call.target, is_confirmed=call.flags.yes)
-    record = history.to_undo(required(plan_id, UNNAMED))
-    with connected(journalled_target(call.target, record), call.timeout) as session:
-        return carry_out(plan_undo(session, record, Origin(call.flags.command)), call.flags)
+    wanted = required(plan_id, UNNAMED)
+    return _carry_out(call, plan_undo, _candidates(call, wanted, for_undo=True).to_undo(wanted), wanted)
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------
+
+
+def _carry_out(
+    call: CommonOptions,
+    plan: Callable[[Session, JournalledPlan, Origin], ChangeRun],
+    record: JournalledPlan,
+    wanted: str,
+) -> int:
+    from logctl.admin.changes.team.reading import current_record
+    from logctl.admin.runner import Origin, journalled_target
+    from logctl.cli.shell.change import carry_out
+    from logctl.cli.shell.session import connected
+
+    with connected(journalled_target(call.target, record), call.timeout) as session:
+        current = record if record.is_foreign else current_record(session, record, wanted)
+        return carry_out(plan(session, current, Origin(call.flags.command)), call.flags)
+
+
+def _candidates(call: CommonOptions, wanted: str, *, for_undo: bool) -> History:
+    """Return the plans that an undo or a resume can mean: the team's, if this machine does not know the id."""
+    local = _history()
+    if wanted != "last" and not local.has(wanted):
+        return _with_team(local, call.target)[1]
+    return _history_for(local.candidates(wanted, for_undo=for_undo), wanted, call.target, is_confirmed=call.flags.yes)
+
+
+def _with_team(local: History, target: ClusterTarget) -> tuple[Journal, History]:
+    from logctl.admin.changes.history import read_history
+    from logctl.cli.shell.journal_selection import selected_journal
+
+    journal = selected_journal(target, local)
+    return journal, read_history(journal) if journal.is_shared else local
 
 
 def _history() -> History:
@@ -217,18 +319,22 @@ def _history() -> History:
     return history
 
 
-def _history_for(history: History, plan_id: str | None, target: ClusterTarget, *, is_confirmed: bool) -> History:
+def _history_for(history: History, wanted: str, target: ClusterTarget, *, is_confirmed: bool) -> History:
     """Return the plans among which the id is looked up: for 'last', those of the selected cluster."""
     from logctl.cli.shell.journal_selection import records_to_search
 
-    records = records_to_search(history.records, plan_id or "", target, is_confirmed=is_confirmed)
+    records = records_to_search(history.records, wanted, target, is_confirmed=is_confirmed)
     return history._replace(records=records)
 
 
-def _of_journal(history: History) -> dict[str, Any]:
-    from logctl.admin.changes.journal import Journal
-
-    return {"journal": str(Journal().path), "damaged_lines": history.damaged}
+def _of_journal(journal: Journal, local: History) -> OfJournal:
+    return {
+        "journal": str(journal.path),
+        "damaged_lines": local.damaged,
+        "shared": journal.is_shared,
+        "skipped_entries": journal.skipped,
+        "shared_error": journal.fault or None,
+    }
 
 
 def _headline(plan: Any) -> str:

@@ -45,7 +45,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "quotas": ViewEntry("quotas", ("qu", "q"), "Quotas of users, client ids and IP addresses."),
     "clients": ViewEntry("clients", ("cl",), "Who writes and reads how much, and who is throttled.", {"": "topics"}),
     "users": ViewEntry("users", ("u",), "Users that log in with a password (SCRAM)."),
-    "audit": ViewEntry("audit", ("au",), "List, undo or resume cluster changes made from this machine."),
+    "audit": ViewEntry("audit", ("au",), "List, undo or resume the cluster's changes."),
     "playbooks": ViewEntry("playbooks", ("pb",), "Playbooks: plan and run multi-step operations."),
     "jobs": ViewEntry("jobs", ("j",), "Changes started in this dashboard, running or finished."),
     "contexts": ViewEntry("contexts", ("ctx",), "Saved contexts; press enter to switch clusters."),

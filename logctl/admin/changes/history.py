@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
@@ -62,6 +62,10 @@ class JournalledPlan:
         self.is_foreign = bool(planned.get("foreign"))
         """The plan was read from a shared cluster, so nothing in it can be trusted."""
         self.is_continued_elsewhere = False
+        self.is_shared = "serial" in planned
+        """Other machines can read the plan, and so may have continued or undone the plan."""
+        self.runner, self.runner_pid = self.by, self.pid
+        """The user and the process that began or last resumed the plan."""
         self.steps: dict[int, StepRecord] = {}
         self.verified: dict[Resource, State] = {}
         self.restored: set[str] = set()
@@ -124,8 +128,9 @@ class JournalledPlan:
         'undone', for the message."""
         if self.running:
             raise Declined(
-                f"plan {self.plan_id} cannot be {verb}: process {self.pid} of {self.by} is still running the plan",
-                f"wait for logctl process {self.pid} to finish, or stop that process",
+                f"plan {self.plan_id} cannot be {verb}: "
+                f"process {self.runner_pid} of {self.runner} is still running the plan",
+                f"wait for logctl process {self.runner_pid} to finish, or stop that process",
             )
         if self.undone_by is not None and self.undone_whole:
             raise Declined(
@@ -170,6 +175,7 @@ class JournalledPlan:
 
     def _on_resumed(self, entry: Mapping[str, Any]) -> None:
         self.resumed_by.append(entry["by"])
+        self.runner, self.runner_pid = entry["by"], entry.get("pid", 0)
         self.overrides += _overrides(entry)
         self.outcome, self.error, self.remaining = None, "", []
 
@@ -218,6 +224,15 @@ class History(NamedTuple):
     records: tuple[JournalledPlan, ...]
     damaged: int
 
+    @property
+    def own_records(self) -> tuple[JournalledPlan, ...]:
+        """Return the plans that began on this machine. Only these can be 'last'."""
+        return tuple(record for record in self.records if not record.is_foreign)
+
+    def has(self, wanted: str) -> bool:
+        """Return whether the id of any plan begins with this text."""
+        return any(record.plan_id.startswith(wanted.lower()) for record in self.records)
+
     def candidates(self, wanted: str, *, for_undo: bool) -> History:
         """Return the plans that an undo or a resume can mean. A timer adds backups at any moment, so 'last' skips the
         plans that do not change the cluster, except to resume an interrupted plan."""
@@ -225,7 +240,7 @@ class History(NamedTuple):
             return self
         kept = (
             record
-            for record in self.records
+            for record in self.own_records
             if record.changes_cluster or (not for_undo and record.state == INTERRUPTED)
         )
         return self._replace(records=tuple(kept) or self.records)
@@ -236,7 +251,7 @@ class History(NamedTuple):
         newest = self.candidates(wanted, for_undo=False).find(wanted)
         if wanted != "last" or newest.state != DONE:
             return newest
-        of_cluster = [record for record in self.records if newest.cluster_id in (None, record.cluster_id)]
+        of_cluster = [record for record in self.own_records if newest.cluster_id in (None, record.cluster_id)]
         moving = [record for record in of_cluster if record.moves_replicas]
         rolling = [record for record in of_cluster if record.restarts_nodes]
         interrupted = [record for record in (*moving[-1:], *rolling[-1:]) if record.state == INTERRUPTED]
@@ -268,16 +283,16 @@ class History(NamedTuple):
         return (is_rollback or record.command.split()[1:3] == ["reassign", "rollback"]) != is_inverted
 
     def find(self, wanted: str) -> JournalledPlan:
-        """Return the plan with this id or unique id prefix, or the newest plan for 'last'. Raises UsageError."""
-        if wanted == "last" and self.records:
-            return self.records[-1]
+        """Return the plan with this id or unique id prefix, or this machine's newest for 'last'. Raises UsageError."""
+        if wanted == "last" and (own := self.own_records):
+            return own[-1]
         matches = [record for record in self.records if wanted and record.plan_id.startswith(wanted.lower())]
         if len(matches) == 1:
             return matches[0]
         if matches:
             ids = ", ".join(record.plan_id for record in matches[:5])
             raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the plan id")
-        hint = "run `logctl audit list` for the plan ids of the changes made from this machine"
+        hint = "run `logctl audit list` for the ids; another operator's change needs its id, and -b or -C"
         raise UsageError(f"the audit journal has no plan {wanted!r}", hint)
 
 
@@ -311,14 +326,3 @@ def _taken_in(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> b
     except (LookupError, TypeError, ValueError, AttributeError):
         return False
     return isinstance(records[plan_id].document, Mapping)
-
-
-def checked_states(given: Sequence[str]) -> set[str]:
-    """Return the named states of plans. Raises UsageError for an unknown state."""
-    for state in given:
-        if state not in STATES:
-            raise UsageError(
-                f"--state: {state!r} is not a state of a change in the audit journal",
-                f"choose from: {', '.join(STATES)}",
-            )
-    return set(given)

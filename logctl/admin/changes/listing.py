@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.changes.consequence import ListedConsequence
+from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing
 from logctl.admin.listings.text import neutral
@@ -40,6 +41,8 @@ class ListedPlan(TypedDict):
     undoes: Annotated[str | None, "id of the plan that this plan undoes"]
     undone_by: Annotated[str | None, "id of the plan that undid this plan"]
     overrides: Annotated[list[RulesOverride], "the overrides of the site's rules, at the start and at each resume"]
+    foreign: Annotated[bool, "the change comes from a shared journal, where its author and texts are not verified"]
+    running_by: Annotated[str | None, "user@host that is running the plan; null if the plan is not running"]
 
 
 class ShownStep(TypedDict):
@@ -74,6 +77,9 @@ class ShownPlan(ListedPlan):
 class OfJournal(TypedDict):
     journal: Annotated[str, "path of the audit journal file"]
     damaged_lines: Annotated[int, "number of unreadable lines in the audit journal, as after a crash"]
+    shared: Annotated[bool, "whether the shared journal of a cluster was read too"]
+    skipped_entries: Annotated[int, "number of malformed records in the shared journal"]
+    shared_error: Annotated[str | None, "why the changes of other operators may be missing; otherwise null"]
 
 
 def overrides_cell(plan: Mapping[str, Any]) -> str | None:
@@ -83,6 +89,10 @@ def overrides_cell(plan: Mapping[str, Any]) -> str | None:
     return "; ".join(texts) or None
 
 
+TEAM_COLUMNS: Final = (
+    Column("FOREIGN", lambda plan: plain_cell(plan.get("foreign", False)), wide=True),
+    Column("RUNNING-BY", lambda plan: plan.get("running_by"), wide=True),
+)
 LISTED = Listing(
     "plans",
     ListedPlan,
@@ -99,6 +109,7 @@ LISTED = Listing(
         plain("UNDONE-BY", "undone_by", wide=True),
         plain("BOOTSTRAP", "bootstrap", wide=True),
         Column("OVERRIDES", overrides_cell, wide=True, prose=True),
+        *TEAM_COLUMNS,
     ),
     also=OfJournal,
 )
@@ -118,6 +129,8 @@ def listed(record: JournalledPlan) -> ListedPlan:
         "undoes": record.undoes,
         "undone_by": record.undone_by,
         "overrides": record.overrides,
+        "foreign": record.is_foreign,
+        "running_by": record.runner if record.running else None,
     }
 
 
@@ -167,11 +180,13 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
         Change(Resource(change["kind"], change["name"]), change["before"], change["after"])
         for change in plan["changes"]
     )
-    target = plan["context"] or f"{plan['bootstrap'] or 'a service'}, cluster {plan['cluster_id'] or '(unknown)'}"
+    address = "another machine" if plan["foreign"] else plan["bootstrap"] or "a service"
+    target = plan["context"] or f"{address}, cluster {plan['cluster_id'] or '(unknown)'}"
     lines = [
         f"{plan['name']}  {plan['title']}: {plan['state']}",
         f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} on {target}",
         *(f"resumed by {user}" for user in plan["resumed_by"]),
+        *([f"now being run by {plan['running_by']}"] if plan["running_by"] else []),
         *(line for entry in plan.get("overrides", ()) for line in _override_lines(entry)),
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),

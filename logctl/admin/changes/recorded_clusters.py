@@ -17,6 +17,9 @@ class JournalRecord(RecordedCluster, Protocol):
     @property
     def cluster_id(self) -> str | None: ...
 
+    @property
+    def is_foreign(self) -> bool: ...
+
 
 Record = TypeVar("Record", bound=JournalRecord)
 
@@ -25,7 +28,8 @@ def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callab
     """Return the records of the cluster that the target's address or context names.
 
     The cluster may be down, so its id comes from the context, or from the newest record with that context or address.
-    Only otherwise is `read_id` called. A change of a service that names no cluster belongs to every cluster.
+    Only otherwise is `read_id` called. A change of a service that names no cluster belongs to every cluster. Foreign
+    records were read from the selected cluster, and so have its id.
     """
     context = load().named(target.context) if target.context and not target.bootstrap else None
     addresses = set(filter(None, ((context.bootstrap_servers if context else target.bootstrap) or "").split(",")))
@@ -38,7 +42,8 @@ def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callab
         return has_address and routed.isdisjoint((record.context, target.context))
 
     alike = [record for record in records if is_reached_alike(record)]
-    known_ids = (context.cluster_id if context else None, *(record.cluster_id for record in reversed(alike)))
+    shared_id = next((record.cluster_id for record in records if record.is_foreign and record.cluster_id), None)
+    known_ids = (shared_id, context.cluster_id if context else None, *(record.cluster_id for record in reversed(alike)))
     cluster_id = next(filter(None, known_ids), None) or (read_id() if records and not alike else None)
 
     def belongs(record: Record) -> bool:

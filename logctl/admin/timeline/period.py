@@ -63,22 +63,23 @@ def _step_ms(text: str) -> int:
     return 0 if 0 in (span_ms(text), span_ms(f"{text}s")) else round(parse_duration_s(text) * 1000)
 
 
+def past_time_ms(text: str, present_ms: int) -> int:
+    """Return the time of an age or a date. A time of day means its latest occurrence in UTC. Raises UsageError."""
+    if clock := re.fullmatch(_TIME_OF_DAY, text):
+        hours, minutes, seconds = map(int, clock.groups("0"))
+        return present_ms - (present_ms - (hours * 3600 + minutes * 60 + seconds) * 1000) % _DAY_MS
+    age_ms = span_ms(f"{text}s" if re.fullmatch(_SECONDS, text) else text.removesuffix(" ago"))
+    return parse_time_ms(text, expects_past=True) if age_ms is None else max(0, present_ms - round(age_ms))
+
+
 def parse_period(since: str | None, until: str | None, step: str | None) -> Period:
-    """Return the period of these options. A time of day means its latest occurrence in UTC. Raises UsageError."""
+    """Return the period of these options. Raises UsageError."""
     present_ms = now_ms()
-
-    def time_ms(text: str) -> int:
-        if clock := re.fullmatch(_TIME_OF_DAY, text):
-            hours, minutes, seconds = map(int, clock.groups("0"))
-            return present_ms - (present_ms - (hours * 3600 + minutes * 60 + seconds) * 1000) % _DAY_MS
-        age_ms = span_ms(f"{text}s" if re.fullmatch(_SECONDS, text) else text.removesuffix(" ago"))
-        return parse_time_ms(text, expects_past=True) if age_ms is None else max(0, present_ms - round(age_ms))
-
-    until_ms = present_ms if until is None or until == "now" else time_ms(until)
+    until_ms = present_ms if until is None or until == "now" else past_time_ms(until, present_ms)
     if until_ms > present_ms + CLOCK_SKEW_MS:
         raise UsageError(f"--until lies in the future: {time_reading(until_ms)}", "leave it out to end at the present")
     until_ms = min(until_ms, present_ms)
-    length_ms = None if since is None else until_ms - time_ms(since)
+    length_ms = None if since is None else until_ms - past_time_ms(since, present_ms)
     if length_ms is not None and length_ms <= 0:
         raise UsageError(
             f"--since must lie before {'--until' if until else 'the present'}: {time_reading(until_ms - length_ms)}",

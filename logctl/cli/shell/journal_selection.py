@@ -2,24 +2,65 @@
 
 -b, -C and their variables select a cluster. The current context counts only at a terminal: a script that makes a change
 with -C and then undoes 'last' without -C means that change. In listings, the variables too count only for a table on a
-terminal.
+terminal. The shared journal is that of the cluster which any other command would use, also in a script.
 """
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 
 import typer
 
+from logctl.admin.changes.history import History, read_history
+from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.recorded_clusters import Record, context_names, records_of
+from logctl.admin.changes.team.reading import (
+    SHARED_TIMEOUT_S,
+    UNSHARED_TIMEOUT_S,
+    local_journal_after,
+    may_be_shared,
+    whole_journal,
+)
 from logctl.admin.contexts.contexts import load
-from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.contexts.session import FrontEnd, open_session
+from logctl.admin.contexts.target import ClusterTarget, chosen_target
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
-from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 
-_LOOKUP_TIMEOUT = "5s"
+_LOOKUP_TIMEOUT = f"{SHARED_TIMEOUT_S:g}s"
+
+
+def selected_journal(target: ClusterTarget, local: History | None = None) -> Journal:
+    """Return this machine's journal, merged with the whole shared journal of the target or the default cluster.
+    `local`: this machine's plans, if they have been read.
+
+    Only a cluster that may be shared can cause a password prompt, or a warning if it does not answer. Raises UsageError
+    for wrong client properties.
+    """
+    if not (target.bootstrap or target.context):
+        target = chosen_target(None, None, target.command_config, target.properties)
+    has_properties = bool(target.command_config or target.properties)
+    if not (has_properties or may_be_shared(_or_current(target), (local or read_history(Journal())).records)):
+        with suppress(LogctlError), open_session(target, UNSHARED_TIMEOUT_S, FrontEnd(warn=output.warn)) as session:
+            return whole_journal(session, UNSHARED_TIMEOUT_S)
+        return Journal()
+    try:
+        with connected(target, _LOOKUP_TIMEOUT) as session:
+            return whole_journal(session, SHARED_TIMEOUT_S)
+    except LogctlError as error:
+        if has_properties and isinstance(error, UsageError):
+            raise
+        return local_journal_after(error, output.warn)
+
+
+def _or_current(target: ClusterTarget) -> ClusterTarget:
+    if not (target.bootstrap or target.context):
+        with suppress(UsageError):
+            return target._replace(context=load().current)
+    return target
 
 
 def listed_target(place: typer.Context, bootstrap: str | None, context: str | None) -> ClusterTarget:
@@ -29,7 +70,12 @@ def listed_target(place: typer.Context, bootstrap: str | None, context: str | No
         source = place.get_parameter_source(name)
         return _is_for_people(place) or (source is not None and source.name == "COMMANDLINE")
 
-    return ClusterTarget(bootstrap if counts("bootstrap") else None, context if counts("context") else None)
+    return ClusterTarget(
+        bootstrap if counts("bootstrap") else None,
+        context if counts("context") else None,
+        place.params.get("command_config"),
+        tuple(place.params.get("properties") or ()),
+    )
 
 
 def _is_for_people(place: typer.Context) -> bool:
@@ -42,11 +88,11 @@ def records_to_list(
     """Return the records of the selected cluster, and print how many others there are."""
     target = listed_target(place, bootstrap, context)
     bootstrap, context = target.bootstrap, target.context
-    if not (bootstrap or context) and _is_for_people(place):
+    if target == ClusterTarget() and _is_for_people(place):
         context = load().current
     if all_clusters or not (bootstrap or context):
         return tuple(records)
-    selected = _selected(records, ClusterTarget(bootstrap, context))
+    selected = _selected(records, target._replace(context=context))
     if others := len(records) - len(selected):
         output.note(f"showing only {bootstrap or context}; --all-clusters adds {others:,} of other clusters")
     return selected
@@ -57,6 +103,8 @@ def records_to_search(
 ) -> tuple[Record, ...]:
     """Return the records among which an id or 'last' is looked up. Raises UsageError if the selected cluster has none,
     or if 'last' is ambiguous for an operator at a terminal who has not confirmed the command."""
+    if wanted == "last":
+        records = [record for record in records if not record.is_foreign]
     if wanted != "last" or not records:
         return tuple(records)
     if name := target.bootstrap or target.context:

@@ -228,14 +228,15 @@ def _produce_state(value: ReadItems) -> object:
     return value.items if value.facts["records_per_s"] == 0 else None
 
 
-def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.changes.history import read_history
-    from logctl.admin.changes.journal import Journal
-    from logctl.admin.changes.listing import listed
+def all_changes(session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.tui.data.journal_feed import read_changes
 
-    cluster_id = cluster_id_of(session)
-    records = [record for record in read_history(Journal()).records if record.cluster_id == cluster_id]
-    return ReadItems([dict(listed(record)) for record in reversed(records[-_CHANGES_KEPT:])])
+    return read_changes(session.cluster, cluster_id_of(session))
+
+
+def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
+    changes = all_changes(session, visible)
+    return ReadItems(changes.items[:_CHANGES_KEPT], facts=changes.facts)
 
 
 TOPICS: Final = PolledSource("topics", 2.0, _topics, state=all_items)
@@ -246,4 +247,4 @@ LAG: Final = PolledSource("lag", 5.0, _lag, state=_lag_state)
 PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate, state=_produce_state)
 """Records a second by topic; the rate of the cluster is a fact."""
 CHANGES: Final = PolledSource("changes", 10.0, _changes)
-"""The newest changes of the shown cluster in the journal of this machine, the last first."""
+"""The newest changes of the shown cluster, the last first. Whether they include the team's is a fact."""

@@ -1,4 +1,4 @@
-"""The changes of the shown cluster in the journal of this machine: steps, differences, undo and resume."""
+"""The changes of the shown cluster in the journal: steps, differences, undo and resume."""
 
 from __future__ import annotations
 
@@ -6,21 +6,19 @@ from collections.abc import Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.listing import LISTED, listed, plan_text, shown
+from logctl.admin.changes.listing import LISTED, plan_text, shown
 from logctl.tui.control.actions import ONE, Action, Dashboard
-from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import cluster_id_of
+from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.data.sources import all_changes
 from logctl.tui.screens.jobs import JOB_PAGES
 from logctl.tui.view import Page, ResourceView
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
     from logctl.tui.app import DashboardApp
-    from logctl.tui.data.store import ReadingStore
+    from logctl.tui.widgets.styled import Line
 
+_JOURNAL: Final = PolledSource("journal", 3.0, all_changes)
 _TITLE_CELLS: Final = 48
 _STYLES: Final = {
     "done": GOOD,
@@ -46,9 +44,10 @@ def change_time(change: Item) -> str:
 
 def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """The steps, what became of each, and the differences."""
+    from logctl.tui.data.journal_feed import listed_record
     from logctl.tui.dialogs.preview_text import text_table
 
-    plan = shown(read_history(Journal()).find(items[0]["name"]))
+    plan = shown(listed_record(items[0]["name"], items[0]["cluster_id"]))
     lines = []
     for step in plan["steps"]:
         lines.append(f"step {step['step']}, {step['state']}: {step['sentence']}")
@@ -60,13 +59,13 @@ def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
 def _undo(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.control.journal_jobs import undo
 
-    undo(cast("DashboardApp", dashboard), items[0]["name"])
+    undo(cast("DashboardApp", dashboard), items[0]["name"], items[0]["cluster_id"])
 
 
 def _resume(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.control.journal_jobs import resume
 
-    resume(cast("DashboardApp", dashboard), items[0]["name"])
+    resume(cast("DashboardApp", dashboard), items[0]["name"], items[0]["cluster_id"])
 
 
 class AuditView(ResourceView):
@@ -78,28 +77,11 @@ class AuditView(ResourceView):
         Action("audit.resume", "Resume", _resume, "U", ONE, ("audit", "resume")),
     )
 
-    def __init__(self, store: ReadingStore, argument: str = "") -> None:
-        super().__init__(store, argument)
-        self._source = PolledSource("journal", 3.0, self._read)
-        self._seen: tuple[tuple[int, int], ReadItems] | None = None
-
-    def _read(self, session: Session, visible: Sequence[str]) -> ReadItems:
-        """The newest first. A journal that has not grown is not read again, unless a plan was running in it."""
-        journal = Journal()
-        if not journal.path.exists():
-            return ReadItems(())
-        status = journal.path.stat()
-        state = status.st_mtime_ns, status.st_size
-        if self._seen is not None and self._seen[0] == state:
-            return self._seen[1]
-        cluster_id = cluster_id_of(session)
-        records = [record for record in read_history(journal).records if record.cluster_id == cluster_id]
-        found = ReadItems([listed(record) for record in reversed(records)])
-        self._seen = None if any(record.running for record in records) else (state, found)
-        return found
-
     def sources(self) -> Sequence[PolledSource]:
-        return (self._source,)
+        return (_JOURNAL,)
+
+    def summary(self) -> Sequence[Line]:
+        return [[(sentence, WARNING)] for sentence in self.store.fact(_JOURNAL.name, "warnings") or ()]
 
     def pages(self) -> Sequence[Page]:
         return JOB_PAGES
@@ -119,6 +101,8 @@ class AuditView(ResourceView):
         return change_style(item) in (ALERT, WARNING)
 
     def notice(self) -> str:
+        if self.store.fact(_JOURNAL.name, "shared"):
+            return "the cluster's shared journal has no changes"
         return "no changes to this cluster are recorded on this machine; see `logctl audit list --all-clusters`"
 
     def command(self) -> str:

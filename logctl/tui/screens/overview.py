@@ -166,7 +166,9 @@ class Overview(ResourceView):
                 "no topics; press 2, then n, to add one",
             ),
             table("Groups furthest behind", LAG, self._group_columns, self._groups, "no consumer groups"),
-            table("Recent changes", CHANGES, _change_columns, self._changes, "no changes logged on this machine"),
+            table("Recent changes", CHANGES, _change_columns, self._changes, "no changes logged")._replace(
+                title=self._changes_title
+            ),
         )
         return OverviewBody(panels, self.store)
 
@@ -325,6 +327,12 @@ class Overview(ResourceView):
             listed(TIME_LAG_COLUMN._replace(title="BEHIND", spare=2)),
             listed(Column("STATE", lag_state, spare=ESSENTIAL), verdict_style),
         ]
+
+    def _changes_title(self) -> Line:
+        title = self._title("Recent changes", CHANGES)
+        if self.store.fact(CHANGES.name, "shared") is False:
+            return [*title, ("  this machine only", MUTED)]
+        return [*title, ("  incomplete", ALERT)] if self.store.fact(CHANGES.name, "complete") is False else title
 
     def _changes(self) -> Sequence[Item]:
         return [{**change, "panel": "change"} for change in self.store.items(CHANGES.name)[:_ROWS_MAX]]
