@@ -77,6 +77,7 @@ nav:
       - reference/performance.md
       - Administration:
           - reference/contexts.md
+          - reference/journal.md
           - reference/dashboard.md
           - reference/health.md
           - reference/lag.md

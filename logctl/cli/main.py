@@ -88,7 +88,7 @@ _OWN_WORDS: Final = {
     "Automation and set-up": {
         "playbook": "Plan and run operations of several steps.",
         "state": "Export a cluster's definitions to files, and apply such files.",
-        "audit": "List, resume or undo the changes made from this machine.",
+        "audit": "List, resume or undo changes, and share them with a team.",
         "context": "Name clusters, and switch between them.",
         "completion": "Print a completion script for bash, zsh or fish.",
         "apache": "Run Apache Kafka's kafka-*.sh scripts without a JVM.",

@@ -9,7 +9,7 @@ from support.fixtures.cli import run_in_process
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import DECLARATIONS, JOURNAL_TOPIC, SHARING_MARK, STATE_TOPIC, team_topics
+from logctl.admin.sharing.topics import team_topics
 
 
 class Operator:
@@ -40,7 +40,4 @@ def team_table(bootstrap, place):
 
 def share(operator):
     """Make the operator's cluster keep the journal."""
-    operator("topic", "create", JOURNAL_TOPIC)
-    operator("topic", "create", STATE_TOPIC, "--partitions", "2")
-    with team_table(operator.bootstrap, DECLARATIONS) as (cluster, table):
-        table.write(cluster, {SHARING_MARK: {}})
+    operator("audit", "share", "-y")

@@ -325,6 +325,31 @@ def preset_streams(
     return preset_of(rules + streams_rules(principals, application, exactly_once), remove)
 
 
+@change(
+    actions="acl.grant acl.revoke",
+    verb="preset team",
+    risk=Risk.DISRUPTIVE,
+    example={"principal": ["User:alice", "User:ci"]},
+    restricted_by=("host",),
+)
+def preset_team(
+    *,
+    principal: Allowed = (),
+    host: AllowedHosts = (),
+    read_only: Annotated[bool, Argument("Grant only the ACLs for reading, as an exporter needs them.")] = False,
+    remove: Remove = False,
+) -> Operation:
+    """Grant an operator's ACLs for the shared journal of `logctl audit share`.
+
+    The principal may read and write the journal, read the rules but not change them, and join the groups that mark
+    running changes and playbooks. The changes themselves need their own ACLs.
+    """
+    from logctl.admin.acls.arguments import preset_of, principals_of
+    from logctl.admin.team_setup.rights import team_acls
+
+    return preset_of(team_acls(principals_of(principal, (), host, ()), read_only=read_only), remove)
+
+
 @change(actions="acl.grant", risk=Risk.DISRUPTIVE, example={"file": "acls.yaml"})
 def import_(
     file: Annotated[str, Argument("A YAML or JSON file with an `acls` list; '-' reads stdin.", "FILE")],

@@ -81,6 +81,7 @@ class AddedConsequences(NamedTuple):
 
 _KAFKA: Final = {
     "acl": "logctl.admin.acls.kinds",
+    "sharing": "logctl.admin.team_setup.switch",
     "setting-names": "logctl.admin.configs.setting_names",
     "group": "logctl.admin.groups.kinds",
     "member": "logctl.admin.groups.kinds",

@@ -45,6 +45,12 @@ class TestedDuty(TypedDict):
     reason: Annotated[str, "what limits the duty; empty if it is possible"]
 
 
+class TestedJournal(TypedDict):
+    shared: Annotated[bool | None, "whether the cluster keeps the team's journal; null if this user cannot know"]
+    missing_rights: Annotated[list[str], "the rights of a team member that this user lacks"]
+    reason: Annotated[str, "what keeps this user from taking part; empty if nothing does"]
+
+
 LISTED: Final = Listing(
     "contexts",
     ListedContext,

@@ -23,7 +23,7 @@ AnyPattern = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl acl`."""
-    acl = add_noun(app, "acl", subgroups={"preset": "Grant or revoke the ACLs that a producer or consumer needs."})
+    acl = add_noun(app, "acl", subgroups={"preset": "Grant or revoke the ACLs that an application or operator needs."})
     acl.command("export")(export_command)
 
 

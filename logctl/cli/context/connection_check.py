@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 import typer
 
-from logctl.admin.contexts.context_listing import TestedBroker, TestedDuty
+from logctl.admin.contexts.context_listing import TestedBroker, TestedDuty, TestedJournal
 from logctl.admin.listings.columns import DETAIL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.context.editing import check_rules
@@ -39,6 +39,7 @@ class TestedContext(TypedDict):
     certificate_until_ms: Annotated[int | None, "expiry of the broker's certificate, ms since 1970; null without TLS"]
     broker_tests: Annotated[list[TestedBroker], "the connection to each broker at its advertised address"]
     duties: Annotated[list[TestedDuty], "which of the six duties this user can do on this cluster"]
+    journal: Annotated[TestedJournal, "whether the cluster shares its journal with this user"]
 
 
 TESTED: Final = Listing(
@@ -56,6 +57,7 @@ TESTED: Final = Listing(
         plain("EXPECTED-CLUSTER", "expected_cluster_id", wide=True),
         Column("BROKER-TESTS", lambda item: json.dumps(item["broker_tests"]), wide=True),
         Column("DUTIES", lambda item: json.dumps(item["duties"]), wide=True),
+        Column("JOURNAL", lambda item: json.dumps(item["journal"]), wide=True),
     ),
 )
 
@@ -81,8 +83,8 @@ def try_command(
 
     Details:
     While another broker passes, a broker that does not answer only causes a warning, as it may be restarting. The
-    duties are topics, reassignment, quotas, ACLs, compaction and lag. Without a name, LOGCTL_CONTEXT comes before the
-    current context.
+    duties are topics, reassignment, quotas, ACLs, compaction and lag. The last line says whether the cluster shares its
+    journal, and which rights this user lacks for that. Without a name, LOGCTL_CONTEXT comes before the current context.
 
     \b
     Example:
@@ -92,6 +94,7 @@ def try_command(
     from logctl.admin.contexts.contexts import load
     from logctl.admin.contexts.target import ClusterTarget, chosen_target
     from logctl.admin.health.duties import tested_duties
+    from logctl.admin.team_setup.rights import tested_journal
     from logctl.cli.shell.session import connected
 
     found = name_or_current(name or chosen_target().context, load())
@@ -109,6 +112,7 @@ def try_command(
         failures = broker_failures(session.cluster, session.deadline)
         item["broker_tests"] = tested_brokers(session.cluster, failures)
         item["duties"] = tested_duties(session.cluster, set(failures), session.deadline)
+        item["journal"] = tested_journal(session.cluster, session.deadline)
         if may_be_restarting(session.cluster, failures):
             for broker, error in failures.items():
                 session.front_end.warn(f"broker {broker}: {error.with_hint()}")
@@ -116,7 +120,13 @@ def try_command(
     if remember:
         _remember(found, item["cluster_id"])
     view = TESTED.view([item], {f"broker {broker}": error for broker, error in failures.items()})
-    return view._replace(footnotes=list(_test_lines(item["broker_tests"], item["duties"], bool(item["login"]))))
+    lines = _test_lines(item["broker_tests"], item["duties"], bool(item["login"]))
+    return view._replace(footnotes=[*lines, _journal_line(item["journal"])])
+
+
+def _journal_line(journal: TestedJournal) -> str:
+    state = {True: "shared", False: "not shared", None: "unknown"}[journal["shared"]]
+    return f"{'journal':<13} {state}: {journal['reason']}".removesuffix(": ")
 
 
 def _test_lines(brokers: list[TestedBroker], duties: list[TestedDuty], has_login: bool) -> Iterator[str]:

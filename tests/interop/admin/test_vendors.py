@@ -288,3 +288,9 @@ def test_every_command_names_swapped_mappings(site, name):
     for command in ("logdir list", "cluster health", "group describe billing", "record produce orders"):
         assert "of broker 2 leads to broker 3" in site.run("swapped", command, 1).err
     assert "of broker 3 leads to broker 2" in site.run("", "context test swapped", 4).err
+
+
+@pytest.mark.parametrize("name", CLUSTERS)
+def test_the_journal_is_shared_with_the_settings_that_the_cluster_allows(site, name):
+    site.run(name, "audit share -y")
+    site.run(name, "audit unshare -y")

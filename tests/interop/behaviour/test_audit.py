@@ -67,3 +67,17 @@ def test_a_wrong_value_stops_a_plan_before_its_irreversible_step(
     for flag in "--dry-run", "-y":
         logctl("topic", "alter", name, "--partitions", "2", "--config", "segment.bytes=5", flag, code=1)
     assert len(reference.admin.describe_topics([name])[0]["partitions"]) == 1
+
+
+def test_a_shared_journal_lets_a_colleague_undo_a_change(logctl: Logctl, fresh: Fresh, home: Path) -> None:
+    name = fresh("shared")
+    logctl("acl", "preset", "team", "--principal", "User:alice", "--dry-run")
+    logctl("audit", "share", "-y")
+    try:
+        made = logctl("topic", "create", name, "-o", "json").json["id"]
+        Path(logctl("audit", "list", "-o", "json").json["journal"]).unlink()
+        assert logctl("audit", "list", "--topic", name, "-o", "name").out.split() == [made]
+        logctl("audit", "undo", made, "-y")
+    finally:
+        logctl("audit", "unshare", "-y")
+    assert not {name, "_logctl_journal", "_logctl_state"} & {*logctl("topic", "list", "-o", "name").out.split()}

@@ -24,6 +24,7 @@ EXAMPLES = (
     "acl preset producer --principal User:alice --topic orders",
     "acl preset consumer --principal User:bob --topic orders --group billing",
     "acl preset streams billing --principal User:bob --input-topic orders --output-topic prices",
+    "acl preset team --principal User:bob",
     "acl revoke --principal User:alice --topic orders",
     "acl import acls.yaml",
     "quota set --user alice producer_byte_rate=1MiB",
@@ -124,7 +125,7 @@ LEFT_OUT = {
         "node install", "node renew-certificates", "cluster quorum-add", "cluster quorum-remove",
     ),
     "changes what the cluster can do in later runs": (
-        "cluster feature-upgrade", "cluster feature-downgrade", "cluster feature-disable",
+        "cluster feature-upgrade", "cluster feature-downgrade", "cluster feature-disable", "audit",
     ),
     "needs work in progress, but states are compared at rest": (
         "reassign cancel", "partition cancel-move", "reassign throttle set", "compact restore", "group remove-members",
