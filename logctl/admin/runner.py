@@ -211,9 +211,10 @@ class ChangeRun:
             override_reason=target.override_rules,
             broken_rules=broken_rules,
         )
+        journal = journal_to_write(session, self.whole_plan)
         if self.origin.resumes is not None:
-            return journal_to_write(session).resume(self.origin.resumes, circumstances, self.step_numbers)
-        return journal_to_write(session).begin(self.whole_plan, circumstances)
+            return journal.resume(self.origin.resumes, circumstances, self.step_numbers)
+        return journal.begin(self.whole_plan, circumstances)
 
 
 def plan_change(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
@@ -275,7 +276,10 @@ def plan_or_continue(session: Session, operation: Operation | Unresolved, origin
 
 
 def journalled_target(given: ClusterTarget, record: JournalledPlan) -> ClusterTarget:
-    """Return the cluster and the services on which to resume or undo a plan: those given, or else the plan's own."""
+    """Return the cluster and the services on which to resume or undo a plan: those given, or else the plan's own.
+    Another machine's plan selects nothing."""
+    if record.is_foreign:
+        return given
     services = record.document.get("services") or {}
     given = given._replace(services={**services, **given.services}, broker_optional=bool(services))
     return recorded_target(given, record)

@@ -37,6 +37,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final, NamedTuple
+from urllib.parse import quote
 
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import Outcomes
@@ -80,6 +81,8 @@ class Invocation(NamedTuple):
 class Journal:
     """The journal in a folder; nothing is made there before the first entry."""
 
+    is_shared = False
+    """Whether the entries include those of a shared cluster."""
     fault = ""
     """Why the entries of a shared cluster are incomplete."""
     skipped = 0
@@ -94,6 +97,11 @@ class Journal:
     def __init__(self, folder: Path | None = None) -> None:
         self.folder = folder or state_home()
         self.path = self.folder / "journal.jsonl"
+
+    def unpublished(self, cluster_id: str | None) -> Path:
+        """Return the folder that notes the work which a cluster's journal lacks. The folder exists once this machine
+        has used that journal."""
+        return self.folder / "unpublished" / f"cluster-{quote(cluster_id or '', safe='')}"
 
     def begin(self, plan: Plan, circumstances: Invocation) -> Recording:
         """Return a recorder of a plan that is about to be carried out."""

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.topics import is_shared
 from logctl.client.routing import Cluster
 
 
-def journal_to_write(session: Session) -> Journal:
+def journal_to_write(session: Session, plan: Plan | None = None) -> Journal:
     """Return the journal for a change or a playbook run. A change of a service alone has asked no broker."""
+    if plan and any(step.action.startswith("sharing.") for step in plan.steps):
+        from logctl.admin.changes.team.publishing import SwitchingJournal
+
+        return SwitchingJournal(session)
     if not (session.cluster.cluster_id and is_shared(session.cluster)):
         return Journal()
     from logctl.admin.changes.team.publishing import PublishingJournal

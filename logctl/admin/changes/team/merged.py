@@ -27,6 +27,8 @@ _LAST_EVENTS: Final = ("ended", "playbook-ended")
 class MergedJournal(Journal):
     """The journal as it is when the object is made. `whole`: with the finished work of others."""
 
+    is_shared = True
+
     def __init__(self, cluster: Cluster, *, whole: bool) -> None:
         super().__init__()
         shared: list[Entry | None] = []

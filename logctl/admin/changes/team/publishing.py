@@ -13,9 +13,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from itertools import groupby
-from pathlib import Path
 from typing import Any, Final
-from urllib.parse import quote
 
 from logctl.admin.changes.journal import Journal, owner_name
 from logctl.admin.changes.team.open_work import closed_by
@@ -116,7 +114,7 @@ class PublishingJournal(Journal):
     def _note_unpublished(self, plan_id: str) -> bool:
         """Create the work's file, and return False if an earlier turn has left the file. Raises Unwritable."""
         try:
-            make_private_folder(folder := _unpublished(self, self._cluster))
+            make_private_folder(folder := self.unpublished(self._cluster.cluster_id))
             with open(folder / plan_id, "x") as file:
                 file.write(str(self.path.stat().st_size if self.path.exists() else 0))
         except FileExistsError:
@@ -136,7 +134,7 @@ class PublishingJournal(Journal):
                 )
             self._next_attempt = Deadline(_RETRY_S)
             return
-        path = _unpublished(self, self._cluster) / turn.entries[0]["id"]
+        path = self.unpublished(self._cluster.cluster_id) / turn.entries[0]["id"]
         with suppress(OSError):
             if is_over and turn.is_first_unpublished:
                 path.unlink()
@@ -146,11 +144,22 @@ class PublishingJournal(Journal):
         turn.sent = len(turn.entries)
 
 
+class SwitchingJournal(PublishingJournal):
+    """The journal for a change that turns sharing on or off. The topics are missing for a part of that change, so the
+    change takes no lease, and is published at its end if the cluster is then shared."""
+
+    def _lease(self, turn: _Turn, plan_id: str) -> None: ...
+
+    def _publish(self, turn: _Turn, *, is_over: bool) -> None:
+        if is_over:
+            super()._publish(turn, is_over=True)
+
+
 def publish_pending(cluster: Cluster) -> None:
     """Publish the entries that earlier commands have left, as far as the cluster takes them now."""
     journal = Journal()
     with suppress(OSError, LogctlError):
-        for path in sorted(_unpublished(journal, cluster).iterdir()):
+        for path in sorted(journal.unpublished(cluster.cluster_id).iterdir()):
             if not journal.is_running(path.name):
                 _publish_work(cluster, journal, path.name, path.read_text())
                 path.unlink()
@@ -199,7 +208,3 @@ def _send(cluster: Cluster, turn: Sequence[Entry], sent: int, closed: set[str]) 
 
 def _documents(entries: Sequence[Entry]) -> dict[str, Entry]:
     return {f"{entry['id']}/{entry['serial']}": published(entry) for entry in entries}
-
-
-def _unpublished(journal: Journal, cluster: Cluster) -> Path:
-    return journal.folder / "unpublished" / f"cluster-{quote(cluster.cluster_id or '', safe='')}"
