@@ -1,6 +1,7 @@
 """The generated methods of the Python API, a class for each noun. Generated from the catalogue by `.ci/generate`."""
 
 from logctl.api.nouns.acl import AclCommands
+from logctl.api.nouns.audit import AuditCommands
 from logctl.api.nouns.backup import BackupCommands
 from logctl.api.nouns.cluster import ClusterCommands
 from logctl.api.nouns.compact import CompactCommands
@@ -44,6 +45,7 @@ class Nouns:
         self.cluster = ClusterCommands(sessions)
         self.node = NodeCommands(sessions)
         self.state = StateCommands(sessions)
+        self.audit = AuditCommands(sessions)
         self.backup = BackupCommands(sessions)
         self.connector = ConnectorCommands(sessions)
         self.mirror = MirrorCommands(sessions)

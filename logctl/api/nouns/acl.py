@@ -244,6 +244,26 @@ class AclCommands(AclExport):
         """
         return self._change("acl preset streams", locals())
 
+    def preset_team(
+        self,
+        *,
+        principal: Names = OMITTED,
+        host: Names = OMITTED,
+        read_only: bool = False,
+        remove: bool = False,
+    ) -> Plan:
+        """Grant an operator's ACLs for the shared journal of `logctl audit share`.
+
+        Returns the plan of `logctl acl preset team`; its `apply()` makes the change.
+
+        Args:
+            principal: Principal that the ACLs allow.
+            host: Client IP address or range that the ACLs allow. Default: any host.
+            read_only: Grant only the ACLs for reading, as an exporter needs them.
+            remove: Revoke the ACLs instead of granting them.
+        """
+        return self._change("acl preset team", locals())
+
     def import_(
         self,
         file: File,

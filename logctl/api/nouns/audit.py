@@ -1,0 +1,41 @@
+"""The methods of `Connection.audit`. Generated from the catalogue by `.ci/generate`."""
+
+from __future__ import annotations
+
+from logctl.api.commands import Commands
+from logctl.api.plans import Plan
+from logctl.api.values import Duration, File
+
+
+class AuditCommands(Commands):
+    """List, resume or undo cluster changes, and share their journal with a team."""
+
+    def share(
+        self,
+        *,
+        retention: Duration | None = None,
+        rules: File | None = None,
+    ) -> Plan:
+        """Make the cluster keep the journal, so that every operator can list, resume and undo everyone's changes.
+
+        Returns the plan of `logctl audit share`; its `apply()` makes the change.
+
+        Args:
+            retention: How long finished changes are kept, or 'forever'. At first: 90d.
+            rules: Publish this rules file in place of the cluster's present rules.
+        """
+        return self._change("audit share", locals())
+
+    def unshare(
+        self,
+        *,
+        rules_only: bool = False,
+    ) -> Plan:
+        """Delete the cluster's shared journal, with its rules, mutes and allowed delays.
+
+        Returns the plan of `logctl audit unshare`; its `apply()` makes the change.
+
+        Args:
+            rules_only: Remove only the cluster's rules, and keep sharing the journal.
+        """
+        return self._change("audit unshare", locals())
