@@ -52,7 +52,8 @@ def discover_ahead(cluster: Cluster, deadline: Deadline) -> None:
 
 def discover_in(cluster: Cluster, metadata: Metadata) -> frozenset[str]:
     """Return what `team_topics` would, and spare it the request. `metadata` is about TEAM_TOPICS or all topics."""
-    topics = frozenset(topic.name for topic in metadata.topics if topic.name in TEAM_TOPICS and topic.partitions)
+    sizes = {topic.name: len(topic.partitions) for topic in metadata.topics if topic.name in TEAM_TOPICS}
+    topics = frozenset(name for name, number in (HISTORY, DECLARATIONS, RULES) if number < sizes.get(name, 0))
     _discoveries[cluster] = _Discovery(topics, Deadline(_FRESH_S))
     return topics
 
