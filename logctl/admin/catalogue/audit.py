@@ -42,7 +42,8 @@ def unshare(
 ) -> Unresolved:
     """Delete the cluster's shared journal, with its rules, mutes and allowed delays.
 
-    Each machine keeps the journal of its own changes. A cluster with rules needs --override-rules.
+    Each machine keeps the journal of its own changes. While the cluster has rules, deleting the journal needs
+    --override-rules.
     """
     from logctl.admin.team_setup.operations import UnshareJournal
 

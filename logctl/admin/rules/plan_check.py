@@ -8,6 +8,7 @@ from logctl.admin.changes.guard import RulesCheck, broken_rules_text
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, ruling_contexts
+from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -50,6 +51,8 @@ def _of_cluster(session: Session, plan: Plan) -> list[str]:
     if not has_rules_topic(session):
         drop_rules_copy(session.cluster.cluster_id)
         return []
+    if _ends_rules_and_journal(plan):
+        return ["the cluster's rules would end together with its journal"]
     from logctl.admin.rules.published import published_rules
 
     try:
@@ -60,6 +63,11 @@ def _of_cluster(session: Session, plan: Plan) -> list[str]:
             return []
         return [] if any(step.action == "rules.set" for step in plan.steps) else [unknown.message]
     return _broken(rules, plan, session)
+
+
+def _ends_rules_and_journal(plan: Plan) -> bool:
+    deleted = {change.resource.name for change in plan.changes if change.after is None}
+    return deleted >= {RULES_TOPIC, JOURNAL_TOPIC}
 
 
 def _of_copy(session: Session, plan: Plan) -> list[str]:

@@ -111,7 +111,7 @@ class ReassignCommands(Commands):
         return self._read("reassign verify", locals())
 
     def list(self) -> Rows[rows.ListedReassignmentRun]:
-        """List the cluster's past and running reassignments that logctl started from this machine.
+        """List the cluster's past and running reassignments: this machine's, and those in a shared journal.
 
         Returns the rows of `logctl reassign list`.
         """

@@ -101,13 +101,14 @@ def test_unfinished_work_is_named_by_unshare_and_resumed_by_a_colleague(ann, bob
     assert "unfinished-work" not in consequences(ann, "audit", "unshare")
 
 
-def test_rules_are_removed_only_with_a_reason(ann, bob, tmp_path):
+def test_rules_hold_up_unshare_until_their_journalled_removal(ann, bob, tmp_path):
     (rules := tmp_path / "rules.yaml").write_text("protected: [{topics: [pay], message: ask first}]")
     ann("audit", "share", "--rules", rules, "-y")
     bob("audit", "unshare", "-y", code=5)
-    bob("audit", "unshare", "--rules-only", "-y", code=5)
-    bob("audit", "unshare", "--rules-only", "-y", "--override-rules", "retired")
-    assert ann.json("audit", "list")["plans"][-1]["overrides"][0]["reason"] == "retired"
+    bob("audit", "unshare", "--dry-run", "--override-rules", "retired")
+    removal = bob.json("audit", "unshare", "--rules-only", "-y")["id"]
+    ann("audit", "show", removal)
+    bob("audit", "unshare", "-y")
 
 
 def test_the_api_shares_lists_and_undoes(ann, bob):
