@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from logctl.admin.changes.history import History, read_history
-from logctl.admin.changes.history_filter import HistoryFilter
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.listing import ListedPlan, ShownPlan, listed, shown
 from logctl.admin.changes.recorded_clusters import Record, records_of
@@ -17,6 +16,7 @@ from logctl.admin.changes.team.reading import (
     whole_journal,
 )
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.history_filter import HistoryFilter
 from logctl.api.messages import Messages, hints_in_tracebacks
 from logctl.api.nouns.audit import AuditCommands
 from logctl.api.sessions import Sessions

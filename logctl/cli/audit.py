@@ -166,8 +166,8 @@ def list_command(
       logctl audit list --state interrupted
       logctl audit list --topic orders --since 7d
     """
-    from logctl.admin.changes.history_filter import HistoryFilter
     from logctl.admin.changes.recorded_clusters import context_names
+    from logctl.admin.history_filter import HistoryFilter
     from logctl.cli.shell.journal_selection import listed_target, records_to_list
 
     wanted = HistoryFilter(

@@ -181,7 +181,7 @@ def _publish_work(cluster: Cluster, journal: Journal, plan_id: str, note: str) -
 
 def unpublished_ids(cluster: Cluster) -> set[str]:
     """Return the work of which the cluster may lack entries."""
-    return {path.name for path in _unpublished(Journal(), cluster).glob("*")}
+    return {path.name for path in Journal().unpublished(cluster.cluster_id).glob("*")}
 
 
 def close_work(cluster: Cluster, ids: Collection[str]) -> None:

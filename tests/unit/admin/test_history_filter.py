@@ -3,7 +3,7 @@
 import pytest
 
 from logctl.admin.changes.history import JournalledPlan
-from logctl.admin.changes.history_filter import HistoryFilter
+from logctl.admin.history_filter import HistoryFilter
 from logctl.common.errors import Declined, UsageError
 
 
