@@ -16,6 +16,7 @@ from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Output, Verbose
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -134,8 +135,9 @@ def lint_command(
     """
     from logctl.admin.state.lint import lint_state
 
-    operation = cast("ApplyFiles", find("state", "apply").operation(declared))
-    findings = lint_state(operation.paths, rules, operation.parameters)
+    if not declared["files"] or rules == "":
+        raise UsageError("a file name is missing", "write `logctl state lint FILE... [--rules FILE]`")
+    findings = lint_state(declared["files"], rules, declared["parameters"] or {})
     kinds = {finding["kind"] for finding in findings}
     code = Exit.USAGE if "error" in kinds else Exit.DECLINED if "broken-rule" in kinds else Exit.DONE
     return lint_view(findings)._replace(code=code)

@@ -121,6 +121,7 @@ class OwnerScope(NamedTuple):
     """What is an owner's business: shell patterns by kind. Of any other kind, only what is declared."""
 
     patterns: Mapping[str, tuple[Any, ...]]
+    where: str = ""
 
     def of(self, kind: str) -> tuple[Any, ...] | None:
         return self.patterns.get(kind)
@@ -384,7 +385,7 @@ def _scope(value: Value) -> OwnerScope:
     if "acls" in fields:
         entries = fields["acls"].each() if fields["acls"].is_list else [fields["acls"]]
         patterns["acls"] = tuple(_rule_pattern(entry) for entry in entries)
-    return OwnerScope(patterns)
+    return OwnerScope(patterns, value.where)
 
 
 def _rule_pattern(value: Value) -> RulePattern:

@@ -15,8 +15,9 @@ from logctl.admin.quotas.unmatchable import quota_mismatches
 from logctl.admin.rules.conditions import TopicCondition, TopicValues
 from logctl.admin.rules.rules_file import SiteRules, read_rules
 from logctl.admin.state.declared_topic import DeclaredTopic
-from logctl.admin.state.files import KINDS, Declared, DeclaredQuota, Item, load_state
+from logctl.admin.state.files import KINDS, Declared, DeclaredQuota, Item, load_state, noun_of, thing_of
 from logctl.admin.state.lint_listing import LintFinding, LintKind
+from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import UsageError
@@ -59,9 +60,11 @@ class _Lint:
     def check(self, declared: Declared, rules: SiteRules) -> None:
         for warning in declared.warnings:
             self.add("warning", warning)
-        for kind in KINDS:
-            with self.attempt():
-                declared.scope_warnings(kind, ())  # refuses regular expressions; only a cluster shows what matches
+        names = {kind: [thing_of(item.wanted) for item in declared.of(kind)] for kind in KINDS}
+        for scope in (scope for owner in declared.owners for scope in owner.scopes):
+            for kind, patterns in scope.patterns.items():
+                with self.attempt():  # for regular expressions; only a cluster shows what a pattern matches
+                    list(scope_findings(patterns, noun_of(kind), names[kind], f"{scope.where}: the scope's pattern"))
         topics: list[tuple[str, TopicValues]] = []
         for item in declared.items:
             if isinstance(item.wanted, DeclaredTopic) and not item.wanted.is_skipped:
@@ -70,7 +73,7 @@ class _Lint:
                 self._add_mismatches(item, acl_mismatches(item.wanted))
             elif isinstance(item.wanted, DeclaredQuota):
                 self._add_mismatches(item, quota_mismatches(item.wanted.subject.parts))
-        self._check_collisions(topics)
+        self._check_names(topics)
         for condition in rules.conditions:
             self._apply(condition, topics)
         for entry in rules.protected:
@@ -100,10 +103,12 @@ class _Lint:
             self.add("warning", f"{entry.where}: {excess}, so writes with acks=all can be refused")
         return {**values, "name": topic.name, "internal": topic.name.startswith("__")}
 
-    def _check_collisions(self, topics: Sequence[tuple[str, TopicValues]]) -> None:
+    def _check_names(self, topics: Sequence[tuple[str, TopicValues]]) -> None:
         first: dict[str, str] = {}
         for where, topic in topics:
             name = topic["name"]
+            if topic["internal"]:
+                self.add("warning", f"{where}: topic {name} is named like an internal topic, which cannot be declared")
             if (other := first.setdefault(name.replace(".", "_"), name)) != name:
                 self.add("error", f"{where}: topic {name} collides with {other}: Kafka treats '.' and '_' as equal")
 

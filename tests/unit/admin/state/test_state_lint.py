@@ -23,7 +23,9 @@ def lint(tmp_path, monkeypatch):
 def test_all_errors_are_reported_with_their_lines(lint):
     text = """owner: shop
 topcis: []  # error
+scope: {connectors: 'a.+'}  # error
 topics:
+  - name: __consumer_offsets  # warning
   - name: a b  # error
   - name: a.b
     configs:
