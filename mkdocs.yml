@@ -45,6 +45,7 @@ nav:
           - guides/python.md
           - guides/state-files.md
           - guides/rules.md
+          - guides/team.md
           - guides/testing.md
       - Running clusters:
           - guides/clusters.md
