@@ -62,7 +62,8 @@ class Judge:
             law, plan_id = Law.EFFECT, operator.plan_id
         except Crash:
             law, plan_id = Law.RESUME, operator.plan_id
-            result = self._run(operator, f"audit resume {plan_id} -y")
+            finisher = operator if "--password" in line else operator.deputy
+            result = self._run(finisher, f"audit resume {plan_id} -y")
             if result.code == _USAGE_ERROR and "--password" in line:  # the journal keeps no secrets
                 result = self._run(operator, f"{line} -y")
                 plan_id = operator.plan_id
@@ -79,7 +80,7 @@ class Judge:
 
     def undo(self, operator, applied, crash_after=None):
         """Undo a plan. A reversible plan must be undone in full, unless the cluster has changed since."""
-        line = f"audit undo {applied.plan_id}"
+        operator, line = operator.deputy, f"audit undo {applied.plan_id}"
         is_promised = is_reversible(applied.plan) and self.state == applied.after
         plan = self.preview(operator, line)
         if plan is None:
@@ -102,7 +103,7 @@ class Judge:
             self._expect(Law.REFUSAL, before)
 
     def _undo_unfinished(self, operator, before):
-        result = self._run(operator, f"audit undo {operator.plan_id} -y")
+        result = self._run(operator.deputy, f"audit undo {operator.plan_id} -y")
         _require(Law.UNDO, result.code == 0, result.err)
         self._expect_restored(before, differences(before, self.state))
 

@@ -9,6 +9,7 @@ from unittest.mock import patch
 from support.command_runner import run_command
 
 from logctl.admin.changes.journal import Journal
+from logctl.admin.sharing.topics import LEASE_PREFIX, TEAM_TOPICS
 from logctl.client.connection.link import Link
 from logctl.wire.api import API
 
@@ -26,12 +27,14 @@ class Operator:
     """An operator with a home, and so with a journal, of their own.
 
     `writes`: the journal entries and changing requests of the last command. `plan_id`: the plan that it journalled.
+    `deputy`: the operator who resumes and undoes this operator's changes.
     """
 
     def __init__(self, home, bootstrap):
         self.name = home.name
         self.writes = []
         self.plan_id = None
+        self.deputy = self
         self._environment = {
             **{name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")},
             **{f"XDG_{kind.upper()}_HOME": str(home / kind) for kind in ("config", "state", "data", "cache")},
@@ -50,14 +53,22 @@ class Operator:
     def _watching_writes(self, crash_after):
         send, append = Link._send, Journal._append
 
+        has_crashed = False
+
         def count(write):
-            if len(self.writes) == crash_after:
+            nonlocal has_crashed
+            if has_crashed := len(self.writes) == crash_after:
                 raise Crash
             self.writes.append(write)
 
         def watched_send(link, call):
             api = API[call.request.api_key].name
-            if not api.startswith(_READS) and not getattr(call.request, "validate_only", False):
+            if api == "Produce" and call.request.topic_data[0].name in TEAM_TOPICS:
+                if has_crashed:
+                    raise Crash
+            elif getattr(call.request, "group_id", "").startswith(LEASE_PREFIX):
+                pass  # leaving the group stands for the expiry of the lease
+            elif not api.startswith(_READS) and not getattr(call.request, "validate_only", False):
                 count(api)
             send(link, call)
 

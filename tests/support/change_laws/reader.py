@@ -100,7 +100,7 @@ class StateReader:
                 name = f"{topic.name}:{partition.partition_index}"
                 yield Fact("partition", name, "replicas"), partition.replica_nodes
                 yield Fact("partition", name, "leader"), partition.leader_id
-                if not topic.is_internal:
+                if not topic.is_internal and not topic.name.startswith("_logctl_"):
                     yield Fact("partition", name, "start"), self._log_offset(topic.name, partition, -2)
                     yield Fact("partition", name, "end"), self._log_offset(topic.name, partition, -1)
 

@@ -28,8 +28,8 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("engine", engines[metafunc.config.getoption("--engine") or default], scope="module")
 
 
-def seeds():
-    first, _, last = os.environ.get("LOGCTL_CHANGE_SEEDS", "1-20").partition("-")
+def seeds(default="1-20"):
+    first, _, last = os.environ.get("LOGCTL_CHANGE_SEEDS", default).partition("-")
     return range(int(first), int(last or first) + 1)
 
 

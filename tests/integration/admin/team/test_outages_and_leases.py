@@ -1,0 +1,91 @@
+"""A shared journal whose partitions fail, and two operators who want the same plan."""
+
+import os
+import signal
+
+import pytest
+from support.change_laws import operator as crashing
+from support.clusters.local_cluster import several_up
+from support.team import Operator, share, team_table
+from support.waiting import wait_until
+
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.sharing.lease import leased
+from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
+from logctl.local.local_nodes import nodes_in
+
+SETTINGS = {
+    "offsets.topic.num.partitions": "1",
+    "broker.session.timeout.ms": "3000",
+    "broker.heartbeat.interval.ms": "300",
+}
+
+
+@pytest.fixture(scope="module")
+def data(tmp_path_factory):
+    return tmp_path_factory.mktemp("nodes")
+
+
+@pytest.fixture(scope="module")
+def address(data, tmp_path_factory):
+    with several_up(data, SETTINGS, 3) as addresses:
+        share(Operator(addresses, tmp_path_factory.mktemp("home")))
+        yield addresses.split(",")[0]
+
+
+@pytest.fixture
+def team(address, tmp_path):
+    return Operator(address, tmp_path / "ann"), Operator(address, tmp_path / "bob")
+
+
+def states(operator):
+    return {plan["title"]: plan["state"] for plan in operator.json("audit", "list", "-b", operator.bootstrap)["plans"]}
+
+
+def open_work(address):
+    with team_table(address, OPEN_WORK) as (_, table):
+        return list(table.names())
+
+
+def abandoned(operator, topic):
+    """Return the id of a topic's creation that crashed before its request."""
+    doomed = crashing.Operator(operator.home, operator.bootstrap)
+    with pytest.raises(crashing.Crash):
+        doomed.run(f"topic create {topic}", crash_after=2)
+    return doomed.plan_id
+
+
+def test_a_plan_whose_lease_is_held_is_running_and_cannot_be_taken(team, address):
+    ann, bob = team
+    plan_id = abandoned(ann, "wanted")
+    with open_session(ClusterTarget(address), 30) as session, leased(session, LEASE_PREFIX + plan_id, "cy", 30, 30):
+        assert states(bob)["create topic wanted"] == "running"
+        bob("audit", "resume", plan_id, "-y", code=5)
+        assert not bob("group", "list", "-o", "name").out
+    assert states(bob)["create topic wanted"] == "interrupted"
+    bob("audit", "resume", plan_id, "-y")
+    assert (states(ann)["create topic wanted"], open_work(address)) == ("done", [])
+
+
+def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_later(team, address, data):
+    ann, bob = team
+    places = f"{JOURNAL_TOPIC}:0", f"{STATE_TOPIC}:0", f"{STATE_TOPIC}:1"
+    for topic in (JOURNAL_TOPIC, STATE_TOPIC):
+        ann("config", "set", "--topic", topic, "min.insync.replicas=1", "-y")
+    ann("reassign", "move", *places, "--to", "3", "--throttle", "none", "-y")
+
+    def is_offline():
+        return JOURNAL_TOPIC in bob("partition", "list", "--offline", code=None).out
+
+    pid = nodes_in(data)[2].pid
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        wait_until(is_offline, "the journal to go offline")
+        repair = ann("topic", "create", "repair", "--replica-assignment", "1")
+        assert "the shared journal cannot be written" in repair.err
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    bob("cluster", "health", "--wait")
+    assert "create topic repair" not in states(bob)
+    ann("topic", "create", "afterwards")
+    assert (states(bob)["create topic repair"], open_work(address)) == ("done", [])
