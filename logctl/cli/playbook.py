@@ -44,7 +44,7 @@ Secrets = Annotated[
         "-p",
         "--parameter",
         metavar="NAME=VALUE",
-        help="Give a secret parameter again to resume or roll back the playbook run; secrets are not saved. "
+        help="Give a parameter again: a secret, which is never saved, or a parameter of another machine's run. "
         "May be repeated.",
     ),
 ]
@@ -55,6 +55,11 @@ Reload = Annotated[
     bool,
     typer.Option("--reload", help="Continue with the edited playbook file. Steps that have started must be unchanged."),
 ]
+OwnCopy = Annotated[
+    str | None,
+    typer.Option("--playbook", metavar="PLAYBOOK", help="Your copy of the playbook, for a run of another machine."),
+]
+New = Annotated[bool, typer.Option("--new", help="Start a new run, even if the shared journal has an interrupted run.")]
 RunId = Annotated[
     str | None,
     typer.Argument(metavar="ID", help="A run id from `logctl playbook history`, a prefix of the id, or 'last'."),
@@ -180,28 +185,40 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
 
 
 @journal_command
-def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, approve: Approve = False) -> int:
+def run(
+    call: CommonOptions, name: Name = None, parameters: Parameters = None, approve: Approve = False, new: New = False
+) -> int:
     """Run a playbook: show its plan, ask for confirmation, and execute the steps in order.
 
     A destructive change that the plan did not show needs another confirmation; with -y a warning names the change.
     After Ctrl-C, a crash or a failed step, continue with `logctl playbook resume`, or undo the completed steps with
     `logctl playbook rollback`.
 
+    Details:
+    On a cluster with a shared journal, the command continues an interrupted run of the same playbook and parameters.
+
     \b
     Example:
       logctl playbook run raise-replication-factor -p topic=orders
     """
+    from logctl.admin.playbooks.launch import plan_or_continue_run, plan_run
     from logctl.cli.shell.session import connected
 
     playbook = _open(name)
     values = _values(playbook, parameters)
     with connected(call.target, call.timeout) as session:
-        return _carry_out(session, playbook, values, call, approve)
+        planned = (plan_run if new else plan_or_continue_run)(session, playbook, values)
+        return _carry_out(session, planned, values, call, approve)
 
 
 @journal_command
 def resume(
-    call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False, reload: Reload = False
+    call: CommonOptions,
+    run_id: RunId = None,
+    secrets: Secrets = None,
+    approve: Approve = False,
+    reload: Reload = False,
+    name: OwnCopy = None,
 ) -> int:
     """Continue an interrupted or failed playbook run at the step where it stopped.
 
@@ -211,10 +228,11 @@ def resume(
     \b
     Example:
       logctl playbook resume last
+      logctl playbook resume 1nk3v8q2xa --playbook backfill.yaml
     """
     from logctl.admin.changes.history import DONE
-    from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
-    from logctl.admin.playbooks.launch import refuse_begun_rollback
+    from logctl.admin.playbooks.launch import plan_run, refuse_begun_rollback
+    from logctl.admin.playbooks.shared_runs import playbook_to_resume
     from logctl.cli.shell.session import connected
 
     record = _settled(call, run_id, "resumed")
@@ -222,34 +240,40 @@ def resume(
         output.note(f"playbook run {record.run_id} is done; nothing to do")
         return Exit.DONE
     refuse_begun_rollback(record)
-    playbook = reloaded_playbook(record) if reload or _takes_edit(record, call) else recorded_playbook(record)
+    playbook = playbook_to_resume(record, name, reload=reload or (name is None and _takes_edit(record, call)))
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
-        return _carry_out(session, playbook, values, call, approve, record)
+        return _carry_out(session, plan_run(session, playbook, values, record), values, call, approve)
 
 
 @journal_command
-def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
+def rollback(
+    call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False, name: OwnCopy = None
+) -> int:
     """Undo the reversible steps of a playbook run, the last step first.
+
+    The `undo` steps of another machine's run need your copy of the playbook.
 
     \b
     Example:
       logctl playbook rollback last
     """
     from logctl.admin.playbooks.consequences import with_consequences
-    from logctl.admin.playbooks.edits import recorded_playbook
+    from logctl.admin.playbooks.launch import raise_first_refusal
     from logctl.admin.playbooks.rollback import plan_rollback
     from logctl.admin.playbooks.run import PlaybookRun
+    from logctl.admin.playbooks.shared_runs import playbook_to_roll_back
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
     from logctl.cli.shell.session import connected
 
     record = _settled(call, run_id, "rolled back")
-    playbook = recorded_playbook(record)
+    playbook = playbook_to_roll_back(record, name)
     values = _recorded_values(playbook, record, secrets, for_rollback=True)
     with connected(_target(call.target, record), call.timeout) as session:
-        back = with_consequences(plan_rollback(session, playbook, record), session)
+        back = with_consequences(plan_rollback(session, playbook, values, record), session)
         show_plan(back, "take back", verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
+        raise_first_refusal(back)
         if call.flags.dry_run:
             return _dry(session, back, call, "take back")
         whole = back.whole("take back")
@@ -257,7 +281,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
             confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
         account = PlaybookAccount(call.flags.form)
         front = _front(call, session, playbook, account, approve)
-        account.follow(PlaybookRun(session, playbook, values, front, record).back())
+        account.follow(PlaybookRun(session, playbook, values, front).back(back))
     return Exit.DONE
 
 
@@ -308,19 +332,21 @@ def history(
     place: typer.Context,
     bootstrap: options.Bootstrap = None,
     context: options.ContextName = None,
+    command_config: options.CommandConfig = None,
+    properties: options.Properties = None,
     all_clusters: options.AllClusters = False,
 ) -> View:
-    """List the playbook runs started on this machine, the newest last.
+    """List the playbook runs of this machine and of a shared journal, the newest last.
 
     \b
     Example:
       logctl playbook history
     """
-    from logctl.admin.changes.journal import Journal
     from logctl.admin.playbooks.runs import read_runs
-    from logctl.cli.shell.journal_selection import records_to_list
+    from logctl.cli.shell.journal_selection import listed_target, records_to_list, selected_journal
 
-    records = records_to_list(read_runs(Journal()).records, place, bootstrap, context, all_clusters=all_clusters)
+    journal = selected_journal(listed_target(place, bootstrap, context))
+    records = records_to_list(read_runs(journal).records, place, bootstrap, context, all_clusters=all_clusters)
     return RUNS.view([run_item(record) for record in records])
 
 
@@ -371,20 +397,14 @@ def _recorded_values(
 
 
 def _carry_out(
-    session: Session,
-    playbook: Playbook,
-    values: dict[str, Any],
-    call: CommonOptions,
-    approve: bool,
-    record: PlaybookRecord | None = None,
+    session: Session, planned: PlaybookPlan, values: dict[str, Any], call: CommonOptions, approve: bool
 ) -> int:
-    from logctl.admin.playbooks.launch import plan_run, raise_first_refusal
+    from logctl.admin.playbooks.launch import raise_first_refusal
     from logctl.admin.playbooks.run import PlaybookRun
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
 
-    planned = plan_run(session, playbook, values, record)
-    whole = planned.whole()
+    playbook, whole = planned.playbook, planned.whole()
     show_plan(planned, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
     raise_first_refusal(planned)
     if call.flags.dry_run:
@@ -393,7 +413,7 @@ def _carry_out(
         confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
     session.deadline.renew()
     account = PlaybookAccount(call.flags.form)
-    going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve), record)
+    going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve))
     account.follow(going.events(planned))
     return Exit.DONE
 
@@ -430,14 +450,19 @@ def _front(
 def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookRecord:
     """The run, unless another process carries it out or it was taken back. Raises Declined."""
     from logctl.admin.changes.journal import Journal
-    from logctl.admin.playbooks.launch import refuse_unsettled
+    from logctl.admin.playbooks.launch import refuse_unseen_work, refuse_unsettled
     from logctl.admin.playbooks.runs import PlaybookRuns, read_runs
-    from logctl.cli.shell.journal_selection import records_to_search
+    from logctl.cli.shell.journal_selection import records_to_search, selected_journal
 
     wanted = required(run_id, _NO_RUN)
     records = records_to_search(read_runs(Journal()).records, wanted, call.target, is_confirmed=call.flags.yes)
-    record = PlaybookRuns(records).find(wanted)
+    is_own = wanted == "last" or any(record.run_id.startswith(wanted.lower()) for record in records)
+    record = PlaybookRuns(records).find(wanted) if is_own else None
+    if record is None or record.is_shared:
+        journal = selected_journal(_target(call.target, record) if record else call.target)
+        record = read_runs(journal).find(record.run_id if record and wanted == "last" else wanted)
     refuse_unsettled(record, verb)
+    refuse_unseen_work(record, wanted)
     return record
 
 

@@ -42,7 +42,7 @@ def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callab
         return has_address and routed.isdisjoint((record.context, target.context))
 
     alike = [record for record in records if is_reached_alike(record)]
-    shared_id = next((record.cluster_id for record in records if getattr(record, "is_foreign", False) and record.cluster_id), None)
+    shared_id = next((record.cluster_id for record in records if record.is_foreign and record.cluster_id), None)
     known_ids = (shared_id, context.cluster_id if context else None, *(record.cluster_id for record in reversed(alike)))
     cluster_id = next(filter(None, known_ids), None) or (read_id() if records and not alike else None)
 

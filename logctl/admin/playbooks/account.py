@@ -6,7 +6,6 @@ from typing import Final
 
 from logctl.admin.changes.account import Display
 from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.changes.preview import SHELL_HINT, DrawTable, consequence_lines, history_text, lines_text
 from logctl.admin.listings.setting_values import with_units
@@ -25,7 +24,7 @@ from logctl.admin.playbooks.events import (
 )
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
 from logctl.admin.playbooks.planning import CHANGES, REMOTE, TOLD, PlaybookPlan
-from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, read_runs
+from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, PlaybookRecord
 from logctl.admin.remote.events import RemoteOutput
 from logctl.common.errors import LogctlError
 
@@ -44,20 +43,22 @@ def plan_text(
     plan: PlaybookPlan, verb: str, draw: DrawTable, width: int | None, *, verbose: bool, is_confirmed: bool = False
 ) -> str:
     """Return the title and risk, the consequences, and the steps. Of a confirmed plan only the commands on other
-    machines are listed, because the results repeat the other steps."""
+    machines are listed, because the results repeat the other steps. A run of another machine is listed in full."""
     whole = plan.whole(verb)
     text = f"{neutral(whole.title)}    {whole.risk.name.lower()}\n\n" if whole.steps else ""
-    text += consequences_text(plan, width, verbose=verbose)
-    steps = [step for step in plan.steps if step.state != TOLD] if whole.steps or plan.refusals else []
-    if is_confirmed and not (verbose or plan.refusals):
+    is_full = verbose or plan.is_taken_over
+    text += consequences_text(plan, width, verbose=is_full)
+    is_listed = whole.steps or plan.refusals or plan.is_taken_over
+    steps = [step for step in plan.steps if step.state != TOLD] if is_listed else []
+    if is_confirmed and not (is_full or plan.refusals):
         steps = [step for step in steps if step.state == REMOTE]
-    for step in steps if verbose else steps[:_SHOWN]:
+    for step in steps if is_full else steps[:_SHOWN]:
         what = with_units("; ".join(step.sentences))
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         text += neutral(f"  {step.key}  {step.title}: {state}{what}") + "\n"
     if verbose:
         text += history_text(whole.changes, draw)
-    elif len(steps) > _SHOWN:
+    elif len(steps) > _SHOWN and not is_full:
         text += f"  playbook steps not shown: {len(steps) - _SHOWN}; `logctl playbook plan` shows all steps\n"
     return text
 
@@ -67,6 +68,7 @@ class RunAccount:
 
     def __init__(self, display: Display) -> None:
         self.run_id = ""
+        self._record: PlaybookRecord
         self.reports: list[str] = []
         self._display = display
         self._seen = 0
@@ -75,7 +77,7 @@ class RunAccount:
 
     def document(self) -> PlaybookRunItem:
         """Return the run as the journal has it."""
-        return run_item(read_runs(Journal()).find(self.run_id))
+        return run_item(self._record)
 
     def advise(self, error: LogctlError) -> None:
         """Add to the error's hint how to continue the run."""
@@ -88,7 +90,7 @@ class RunAccount:
 
     def add(self, event: PlaybookEvent) -> None:
         if isinstance(event, PlaybookBegun):
-            self.run_id = event.run_id
+            self.run_id, self._record = event.record.run_id, event.record
         elif isinstance(event, PlaybookStepChanged):
             record = event.record
             self._turned_back = self._turned_back or record.state in (TAKEN_BACK, STAYS)

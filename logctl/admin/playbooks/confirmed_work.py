@@ -15,8 +15,9 @@ from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.playbooks.model import ChangeStep
-from logctl.admin.playbooks.planning import PlannedStep
+from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.rules.affected import affected_by_step
+from logctl.common.errors import StalePlan
 
 _HARMFUL_DISRUPTIONS: Final = ("group.set_offsets", "acl.revoke", "topic.add_partitions", "user.set")
 """Actions that delete no data, but make clients skip records, lose the order of keys, or lose access."""
@@ -53,6 +54,17 @@ class ConfirmedWork:
             if _identity(step) not in self._steps and (confirmed is None or _resource_names(step) - confirmed):
                 sentences.append(step.sentence)
         return sentences
+
+
+def refuse_unshown(planned: PlaybookPlan, key: str, plan: Plan) -> None:
+    """Raise StalePlan if a plan that comes from another machine's entries has a step that the preview lacked. The undo
+    of a move gets its default throttle only when it runs."""
+    previews = [step.plan for step in planned.steps if step.key == key and step.plan is not None]
+    previewed = {(step.action, step.about) for preview in previews for step in preview.steps}
+    has_move = any(action == "replicas.move" for action, _ in previewed)
+    for step in plan.steps:
+        if (step.action, step.about) not in previewed and not (has_move and step.action.startswith("throttles.")):
+            raise StalePlan(f"playbook step {key} was not started, because the preview did not show: {step.sentence}")
 
 
 def _is_harmful(step: Step) -> bool:

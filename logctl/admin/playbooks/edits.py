@@ -22,7 +22,7 @@ def recorded_playbook(record: PlaybookRecord) -> Playbook:
 def is_edited(record: PlaybookRecord) -> bool:
     """Return whether the run's file is still there, with another text than the run has."""
     try:
-        return read_text(record.path) != record.text
+        return not record.is_foreign and read_text(record.path) != record.text
     except UsageError:
         return False
 
@@ -30,6 +30,11 @@ def is_edited(record: PlaybookRecord) -> bool:
 def reloaded_playbook(record: PlaybookRecord) -> Playbook:
     """Return the playbook in the run's file. Raises UsageError if a step that is done or has started is no longer the
     same at its place: the journal names a step by its number."""
+    if record.is_foreign:
+        raise UsageError(
+            f"playbook run {record.run_id} can use an edited file only on the machine where the run began",
+            "give the unedited file with --playbook, or roll the run back and start a new run",
+        )
     playbook = read_playbook(read_text(record.path), record.path)
     for key in _altered_steps(record, recorded_playbook(record).steps, playbook.steps, ""):
         raise UsageError(

@@ -6,12 +6,14 @@ from collections.abc import Generator
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.events import Event
-from logctl.admin.playbooks.runs import PlaybookStepRecord
+from logctl.admin.playbooks.runs import PlaybookRecord, PlaybookStepRecord
 from logctl.admin.remote.events import RemoteOutput
 
 
 class PlaybookBegun(NamedTuple):
-    run_id: str
+    """`record` is kept up to date while the run continues."""
+
+    record: PlaybookRecord
 
 
 class PlaybookStepChanged(NamedTuple):

@@ -6,16 +6,17 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import Final
 
+from logctl.admin.changes.team.publishing import LEASE_S
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
 from logctl.admin.sharing.lease import leased
+from logctl.admin.sharing.topics import is_shared
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.common.errors import Declined, LogctlError
 from logctl.wire import errors
 
 GROUP: Final = PLAYBOOK_LOCK_GROUP
 _GROUPS_TOPIC: Final = "__consumer_offsets"
-_LEASE_S: Final = 30.0
 _TIMEOUT_S: Final = 20.0
 _NOT_EXCLUDED: Final = "the playbook runs without the lock against concurrent playbook runs by other operators"
 _NO_GROUPS: Final = (
@@ -28,15 +29,16 @@ _NO_GROUPS: Final = (
 def held_by_group(session: Session, owner: str) -> Iterator[None]:
     """Hold the cluster. Raises Declined, naming the owner, while another one has it. Where the cluster does not let us
     join a group, runs on other machines are not excluded, which is warned about. So it is where there was never a
-    group: joining the first one would create the topic with the groups' positions, which no plan shows."""
+    group: joining the first one would create the topic with the groups' positions, which no plan shows. On a
+    shared cluster every change joins a group anyway."""
     found = session.cluster.refresh(session.deadline, (_GROUPS_TOPIC,)).topics
-    if all(one.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION for one in found):
+    if all(one.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION for one in found) and not is_shared(session.cluster):
         session.front_end.warn(_NO_GROUPS)
         yield
         return
     with ExitStack() as stack:
         try:
-            stack.enter_context(leased(session, GROUP, owner, _LEASE_S, _TIMEOUT_S))
+            stack.enter_context(leased(session, GROUP, owner, LEASE_S, _TIMEOUT_S))
         except GroupOccupied as occupied:
             raise _taken(occupied.member) from None
         except LogctlError as error:
@@ -47,5 +49,5 @@ def held_by_group(session: Session, owner: str) -> Iterator[None]:
 def _taken(owner: str) -> Declined:
     return Declined(
         f"a playbook is running on this cluster already, started by {owner or 'another operator'}",
-        "wait for the running playbook to finish; the lock of a crashed playbook run expires after 30 seconds",
+        f"wait for the running playbook to finish; the lock of a crashed run expires after {LEASE_S:g} seconds",
     )

@@ -22,6 +22,8 @@ QUERY_FIELDS: Final = {field.name: field for plugin in plugins() for field in pl
 ROWS: Final = "rows"
 MACHINE: Final = "machine"
 ITEM: Final = "item"
+OWN_UNDO: Final = "steps"
+WITHOUT_UNDO: Final = "none"
 RETRY_DELAY_S: Final = 5.0
 
 
@@ -129,6 +131,34 @@ UNCHANGED: Final = {"changed": False}
 def skipped_value(step: PlaybookStep) -> Any:
     """What a step registers that is skipped, so that later steps can read it all the same."""
     return UNCHANGED if isinstance(step.kind, ChangeStep) else None
+
+
+def default_title(kind: StepKind) -> str:
+    """Return the title of a step without a name."""
+    if isinstance(kind, ChangeStep):
+        return f"{kind.noun} {kind.verb}"
+    if isinstance(kind, CheckStep):
+        return kind.condition.text
+    if isinstance(kind, LoopStep):
+        return f"each {kind.noun}"
+    if isinstance(kind, PauseStep):
+        return "pause"
+    if isinstance(kind, RemoteStep):
+        return f"{kind.verb} on nodes"
+    return "approval" if isinstance(kind, ApprovalStep) else "report"
+
+
+def kind_name(kind: StepKind) -> str:
+    """Return a title without any text from the playbook's file."""
+    return "check" if isinstance(kind, CheckStep) else default_title(kind)
+
+
+def undo_name(step: PlaybookStep) -> str:
+    """Return how a rollback treats the step: OWN_UNDO, WITHOUT_UNDO, or '' if it only undoes the step's plans."""
+    if step.undo:
+        return OWN_UNDO
+    is_refused = isinstance(step.kind, ChangeStep) and step.undo is not None
+    return WITHOUT_UNDO if is_refused or isinstance(step.kind, RemoteStep) else ""
 
 
 def restarts_nodes(kind: StepKind) -> bool:

@@ -15,8 +15,6 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.executor import validate_plan
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
@@ -27,6 +25,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
+from logctl.admin.playbooks.begun_plans import last_plan, taken_up
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ITEM,
@@ -48,7 +47,7 @@ from logctl.admin.playbooks.model import (
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
-from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
+from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.runner import with_saved_deletions
@@ -82,11 +81,17 @@ class PlannedStep(NamedTuple):
 
 
 class PlaybookPlan(NamedTuple):
-    """The whole preview."""
+    """The whole preview. `record`: the run that is resumed or rolled back."""
 
     playbook: Playbook
     steps: tuple[PlannedStep, ...]
     cluster_id: str | None
+    record: PlaybookRecord | None = None
+
+    @property
+    def is_taken_over(self) -> bool:
+        """Return whether the plan rests on entries of other machines."""
+        return self.record is not None and self.record.has_foreign_entries
 
     @property
     def refusals(self) -> tuple[PlannedStep, ...]:
@@ -95,7 +100,7 @@ class PlaybookPlan(NamedTuple):
     @property
     def warnings(self) -> tuple[str, ...]:
         found = [warning for one in self.steps if one.plan is not None for warning in one.plan.warnings]
-        return tuple(dict.fromkeys([*self.playbook.warnings, *found]))
+        return tuple(dict.fromkeys([*(self.record.warnings if self.record else ()), *self.playbook.warnings, *found]))
 
     @property
     def consequences(self) -> tuple[Consequence, ...]:
@@ -116,7 +121,9 @@ class PlaybookPlan(NamedTuple):
         changes = tuple(change for plan in plans for change in plan.changes)
         title = f"{verb} playbook {self.playbook.name}"
         whole = Plan(title, changes, tuple(steps), (), self.warnings, self.cluster_id, consequences=self.consequences)
-        return whole._replace(stage_ends=tuple(accumulate(len(plan.steps) for plan in plans)))
+        return whole._replace(
+            is_taken_over=self.is_taken_over, stage_ends=tuple(accumulate(len(plan.steps) for plan in plans))
+        )
 
 
 class PlaybookPlanner:
@@ -139,7 +146,16 @@ class PlaybookPlanner:
         self._playbook = playbook
         variables = PlaybookVariables(values, self.projection)
         steps = tuple(self._steps(playbook.steps, "", variables))
-        return PlaybookPlan(playbook, steps, self._session.cluster.refresh(self._session.deadline).cluster_id)
+        return PlaybookPlan(
+            playbook, steps, self._session.cluster.refresh(self._session.deadline).cluster_id, self._record
+        )
+
+    def undo_steps(self, playbook: Playbook, step: PlaybookStep, key: str, values: dict[str, Any]) -> list[PlannedStep]:
+        """Plan the steps in a step's `undo`."""
+        self._playbook = playbook
+        if self.projection:
+            self._projected = self._projected or key
+        return list(self._steps(step.undo or (), f"{key}.undo.", PlaybookVariables(values, self.projection)))
 
     def plan(self, operation: Operation | Unresolved, *, validates: bool = False) -> Plan:
         """The plan of one operation after those planned before. `validates`: the cluster checks the plan as in a dry
@@ -360,8 +376,7 @@ class PlaybookPlanner:
         """Of the plan that the step had begun when the run was interrupted."""
         if self._record is None or key not in self._record.steps:
             return None
-        earlier = plans_of(read_history(Journal()), self._record.run_id, key)
-        run = taken_up(self._session, earlier[-1]) if earlier else None
+        run = taken_up(self._session, self._record, last_plan(self._record, key))
         if run is None:
             return None
         self.projection.add(run.plan)

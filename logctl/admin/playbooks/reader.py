@@ -57,6 +57,7 @@ from logctl.admin.playbooks.model import (
     RowsQuery,
     StepKind,
     TellStep,
+    default_title,
 )
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.plugins import declaration
@@ -186,7 +187,7 @@ class _Reader:
             fields["register"].refuse(f"playbook variable {register} is already defined")
         inside = scope.with_result(register, kind) if register else scope
         return PlaybookStep(
-            _text(fields["name"], scope) if "name" in fields else _title(kind),
+            _text(fields["name"], scope) if "name" in fields else default_title(kind),
             kind,
             _condition(fields["when"], scope) if "when" in fields else None,
             register,
@@ -477,18 +478,3 @@ def _refuse_outside(field: PlaybookField) -> None:
         field.refuse(f"{field.text()} is not in the folder of the playbook", hint)
     if not path.is_file():
         field.refuse(f"there is no file {field.text()} in {folder}")
-
-
-def _title(kind: StepKind) -> str:
-    """For a step without a name."""
-    if isinstance(kind, ChangeStep):
-        return f"{kind.noun} {kind.verb}"
-    if isinstance(kind, CheckStep):
-        return kind.condition.text
-    if isinstance(kind, LoopStep):
-        return f"each {kind.noun}"
-    if isinstance(kind, PauseStep):
-        return "pause"
-    if isinstance(kind, RemoteStep):
-        return f"{kind.verb} on nodes"
-    return "approval" if isinstance(kind, ApprovalStep) else "report"

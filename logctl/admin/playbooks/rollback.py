@@ -3,31 +3,46 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from copy import copy
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.team.playbook_entries import published_key
+from logctl.admin.changes.team.review import refusing_nonsense
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.session import Session
-from logctl.admin.playbooks.model import UNCHANGED, ChangeStep, LoopStep, Playbook, PlaybookStep, RemoteStep
+from logctl.admin.playbooks.model import (
+    OWN_UNDO,
+    UNCHANGED,
+    WITHOUT_UNDO,
+    ChangeStep,
+    LoopStep,
+    Playbook,
+    PlaybookStep,
+    RemoteStep,
+)
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
 from logctl.admin.playbooks.projection import joined
+from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
+from logctl.admin.playbooks.takeover import reviewed_run
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 
 NO_UNDO: Final = "the playbook defines no undo for this step"
 
 
 class StepToTakeBack(NamedTuple):
-    """`variables`: those that the step had, with what was registered."""
+    """`variables`: those that the step had, with what was registered. `stays`: what cannot be undone without the
+    playbook."""
 
     done: PlaybookStepRecord
     step: PlaybookStep
     variables: PlaybookVariables
+    stays: str = ""
 
     @property
     def has_no_undo(self) -> bool:
@@ -36,6 +51,32 @@ class StepToTakeBack(NamedTuple):
 
 
 def steps_to_take_back(
+    playbook: Playbook, record: PlaybookRecord, values: dict[str, Any], plans: PlansToTakeBack
+) -> list[StepToTakeBack]:
+    """Return the steps that were done or begun, the last step first. The journal stands in for a missing playbook, and
+    for the items of another machine's loop."""
+    steps = list(_from_playbook(playbook.steps, record, PlaybookVariables(values)))
+    if not record.has_foreign_entries:
+        return steps
+    by_key = {published_key(step.done.key): step for step in steps}
+    for done in record.steps.values():
+        is_unknown = (not playbook.steps or "=" in done.key) and ".undo." not in done.key
+        has_effect = plans.has_any(done.key) or (done.undo and done.started and done.value != UNCHANGED)
+        if is_unknown and has_effect and done.state in (BEGUN, DONE, FAILED, STAYS):
+            by_key.setdefault(published_key(done.key), _from_journal(done, record.run_id))
+    return [by_key[key] for key in reversed(record.order) if key in by_key]
+
+
+def _from_journal(done: PlaybookStepRecord, run_id: str) -> StepToTakeBack:
+    reasons = {
+        OWN_UNDO: f"the step's `undo` steps need the playbook: run `logctl playbook rollback {run_id} --playbook FILE`",
+        WITHOUT_UNDO: NO_UNDO,
+    }
+    step = PlaybookStep(done.title, ChangeStep("", "", {}), undo=() if done.undo == WITHOUT_UNDO else None)
+    return StepToTakeBack(done, step, PlaybookVariables({}), reasons.get(done.undo, ""))
+
+
+def _from_playbook(
     steps: Sequence[PlaybookStep], record: PlaybookRecord, variables: PlaybookVariables, prefix: str = ""
 ) -> Iterator[StepToTakeBack]:
     """What was done or begun, the last first; in a loop, too."""
@@ -47,13 +88,14 @@ def steps_to_take_back(
         if isinstance(step.kind, LoopStep):
             for name, item in reversed([*keyed_items(key, step.kind, record.items.get(key, []))]):
                 inner = variables.inside(step.kind.variable, item)
-                yield from steps_to_take_back(step.kind.steps, record, inner, name)
-        elif key in record.steps and _has_done_something(step, record.steps[key]):
+                yield from _from_playbook(step.kind.steps, record, inner, name)
+        elif key in record.steps and _has_done_something(step, record.steps[key], record.has_foreign_entries):
             yield StepToTakeBack(record.steps[key], step, variables)
 
 
-def _has_done_something(step: PlaybookStep, record: PlaybookStepRecord) -> bool:
-    if not record.started or record.state not in (BEGUN, DONE, FAILED):
+def _has_done_something(step: PlaybookStep, record: PlaybookStepRecord, is_shared: bool) -> bool:
+    """Return whether there may be something to undo. What stayed on one machine may be reversible on another."""
+    if not record.started or not (record.state in (BEGUN, DONE, FAILED) or (is_shared and record.state == STAYS)):
         return False
     return bool(step.undo) or isinstance(step.kind, ChangeStep | RemoteStep)
 
@@ -64,23 +106,26 @@ class PlansToTakeBack:
     What a step did to a resource that an earlier step has created goes with it: taking back the creation removes it.
     The earlier plan then has to expect what the later ones have left."""
 
-    def __init__(self, history: History, run_id: str) -> None:
-        self._run_id = run_id
-        mine = [one for one in history.records if (one.part_of or "").startswith(f"{run_id}:") and one.undoes is None]
-        self._plans = [one for one in mine if one.steps and one.state != UNDONE]
+    def __init__(self, history: History, record: PlaybookRecord) -> None:
+        self._keys = {plan.plan_id: key for plan in history.records if (key := record.step_of(plan))}
+        self._plans = [
+            one for one in history.records if one.plan_id in self._keys and one.steps and one.state != UNDONE
+        ]
         self._left: list[JournalledPlan] = []
 
     def of(self, key: str) -> Iterator[JournalledPlan]:
         """Those of a step, the last first, each to be taken back before the next is asked for."""
-        for plan in [one for one in reversed(self._plans) if one.part_of == f"{self._run_id}:{key}"]:
-            if self._goes_with_earlier(plan):
+        for plan in [one for one in reversed(self._plans) if self._keys[one.plan_id] == published_key(key)]:
+            with refusing_nonsense(plan) if plan.is_foreign else nullcontext():
+                left = None if self._goes_with_earlier(plan) else self._as_left(plan)
+            if left is None:
                 self._left.append(plan)
             else:
-                yield self._as_left(plan)
+                yield left
 
     def has_any(self, key: str) -> bool:
         """Return whether the step had made a change that was still in effect when the rollback began."""
-        return any(plan.part_of == f"{self._run_id}:{key}" for plan in self._plans)
+        return any(self._keys[plan.plan_id] == published_key(key) for plan in self._plans)
 
     def needs_own_undo(self, taken: StepToTakeBack) -> bool:
         """Return whether the step has `undo` steps, and is not a change that had nothing to do."""
@@ -91,6 +136,8 @@ class PlansToTakeBack:
         self._left.append(plan)
 
     def _goes_with_earlier(self, plan: JournalledPlan) -> bool:
+        if plan.is_foreign and not plan.document["changes"]:
+            return False  # the changes of machines and services are not shared
         earlier = self._plans[: [one.plan_id for one in self._plans].index(plan.plan_id)]
         created = {
             change.resource
@@ -116,18 +163,22 @@ class PlansToTakeBack:
         return found
 
 
-def plan_rollback(session: Session, playbook: Playbook, record: PlaybookRecord) -> PlaybookPlan:
+def plan_rollback(session: Session, playbook: Playbook, values: dict[str, Any], record: PlaybookRecord) -> PlaybookPlan:
     """Plan the rollback of a run. Raises UsageError on another cluster, and StalePlan after changes by others."""
     cluster_id = session.cluster.refresh(session.deadline).cluster_id
     refuse_other_cluster(record.cluster_id, cluster_id, f"playbook run {record.run_id}")
-    planner, plans = PlaybookPlanner(session), PlansToTakeBack(read_history(Journal()), record.run_id)
-    variables = PlaybookVariables(record.parameters)
-    found = [
-        planned
-        for one in steps_to_take_back(playbook.steps, record, variables)
-        for planned in _planned(one, planner, plans)
-    ]
-    return PlaybookPlan(playbook, tuple(found), cluster_id)
+    record = reviewed_run(session, playbook, values, record, for_rollback=True)
+    planner = PlaybookPlanner(session, record, machines(session, playbook))
+    plans = PlansToTakeBack(read_history(record.journal), record)
+    found: list[PlannedStep] = []
+    for one in steps_to_take_back(playbook, record, values, plans):
+        if record.has_foreign_entries and plans.needs_own_undo(one):
+            found += planner.undo_steps(playbook, one.step, one.done.key, one.variables.values)
+        else:
+            found += _planned(one, planner, plans)
+        if one.stays and (stays := PlannedStep(one.done.key, one.done.title, STAYS, (one.stays,))) not in found:
+            found.append(stays)
+    return PlaybookPlan(playbook, tuple(found), cluster_id, record)
 
 
 def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBack) -> Iterator[PlannedStep]:
@@ -143,7 +194,7 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
                 if one.has_no_undo:
                     raise OperationFailed(NO_UNDO)
                 back = planner.plan(UndoPlan(plan))
-            except OperationFailed as error:
+            except (Declined, OperationFailed) as error:
                 plans.leave(plan)
                 yield PlannedStep(key, title, STAYS, (error.message,))
                 continue

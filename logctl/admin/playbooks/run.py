@@ -1,8 +1,8 @@
 """One run of a playbook, for every front end: nothing here prints.
 
-    run = PlaybookRun(session, playbook, values, front)      or with the `record` of a run that was begun
-    for event in run.events(planned): ...                    carries it out from where it stands
-    for event in run.back(): ...                             takes back what was done
+    run = PlaybookRun(session, playbook, values, front)
+    for event in run.events(planned): ...                    carries out a new run, or the rest of the plan's run
+    for event in run.back(planned): ...                      takes back what was done
 
 Theory of operation
 -------------------
@@ -32,6 +32,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview import warning_sentences
 from logctl.admin.changes.registry import written_operation
 from logctl.admin.changes.risk import Risk
+from logctl.admin.changes.team.journals import journal_to_write
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
@@ -39,7 +40,8 @@ from logctl.admin.expressions.expressions import shown, shown_lines
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.health.checks import find as findings
 from logctl.admin.listings.setting_values import with_units
-from logctl.admin.playbooks.confirmed_work import ConfirmedWork
+from logctl.admin.playbooks.begun_plans import last_plan, taken_up
+from logctl.admin.playbooks.confirmed_work import ConfirmedWork, refuse_unshown
 from logctl.admin.playbooks.events import (
     Events,
     PlaybookBegun,
@@ -67,7 +69,9 @@ from logctl.admin.playbooks.model import (
     RemoteStep,
     TellStep,
     gate_of,
+    kind_name,
     skipped_value,
+    undo_name,
 )
 from logctl.admin.playbooks.planning import PlaybookPlan
 from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
@@ -84,9 +88,7 @@ from logctl.admin.playbooks.runs import (
     PlaybookStepRecord,
     RunJournal,
     outcome_of_rollback,
-    plans_of,
-    read_runs,
-    taken_up,
+    refuse_outdated,
 )
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
@@ -122,26 +124,19 @@ class PlaybookFront(NamedTuple):
 class _TakeItBack(Exception):
     """A step with `on_failure: rollback` has failed."""
 
-    def __init__(self, error: LogctlError) -> None:
-        self.error = error
+    def __init__(self, key: str, error: LogctlError) -> None:
+        self.key, self.error = key, error
 
 
 class PlaybookRun:
-    def __init__(
-        self,
-        session: Session,
-        playbook: Playbook,
-        values: dict[str, Any],
-        front: PlaybookFront,
-        record: PlaybookRecord | None = None,
-    ) -> None:
+    def __init__(self, session: Session, playbook: Playbook, values: dict[str, Any], front: PlaybookFront) -> None:
         self._session = session
         self._playbook = playbook
         self._values = values
         self._front = front
-        self._record = record
-        self._journal = Journal()
-        self._writes = RunJournal(self._journal)
+        self._record: PlaybookRecord | None = None
+        self._writes: RunJournal
+        self._planned: PlaybookPlan
         self._risk = Risk.SAFE
         self._confirmed: ConfirmedWork | None = None
         """None during a rollback, whose `undo` steps no plan shows."""
@@ -150,8 +145,8 @@ class PlaybookRun:
         self._failures: list[str] = []
         self._notes: dict[str, tuple[str, ...]] = {}
         """Why the change of a step had nothing to do."""
-        self._changed = record is not None
-        self._step_records = {} if record is None else dict(record.steps)
+        self._changed = False
+        self._step_records: dict[str, PlaybookStepRecord] = {}
         """The last record of each step, with the hidden output that the journal lacks."""
 
     def cancel(self) -> None:
@@ -165,43 +160,52 @@ class PlaybookRun:
         confirmed, self._confirmed = planned.whole(), ConfirmedWork(planned.steps)
         self._risk, self._previewed = confirmed.risk, {step.sentence for step in confirmed.steps}
         self._consequences = confirmed.consequences
-        with self._alone(confirmed.cluster_id, changes=bool(confirmed.steps)):
+        with self._alone(planned, changes=bool(confirmed.steps)):
             self._begin(confirmed.cluster_id)
-            yield PlaybookBegun(self._writes.run_id)
             with _Ending(self._writes) as ending:
+                yield PlaybookBegun(self._writes.record)
                 try:
                     yield from self._steps(self._playbook.steps, "", PlaybookVariables(self._values))
                 except _TakeItBack as failed:
+                    if planned.is_taken_over:
+                        yield PlaybookWarns(failed.key, "the rollback of another machine's work needs its own preview")
+                        raise failed.error from None
                     self._writes.turn_back()
                     yield PlaybookRollsBack()
-                    yield from self._take_all_back()
+                    yield from self._take_all_back(Journal())
                     ending.outcome = outcome_of_rollback(self._whole_record())
                     raise failed.error from None
                 if self._failures:
                     raise PartialFailure(f"{counted(len(self._failures), 'step')} failed", self._failures)
 
-    def back(self) -> Events:
+    def back(self, planned: PlaybookPlan) -> Events:
         """Take back what was done, the last step first, where there is a way."""
-        assert self._record is not None
-        with self._alone(self._record.cluster_id, changes=True):
-            self._writes.take_up(self._record, "rollback")
-            yield PlaybookBegun(self._writes.run_id)
+        assert planned.record is not None
+        with self._alone(planned, changes=True):
+            self._writes.take_up(planned.record, "rollback")
             with _Ending(self._writes) as ending:
-                yield from self._take_all_back()
+                yield PlaybookBegun(self._writes.record)
+                yield from self._take_all_back(planned.record.journal)
                 ending.outcome = outcome_of_rollback(self._whole_record())
 
     @contextmanager
-    def _alone(self, cluster_id: str | None, *, changes: bool) -> Iterator[None]:
-        """Hold the cluster against other runs. Raises Declined while another one has it."""
-        folder = self._journal.folder
-        holding = held_by_group(self._session, owner_name(folder)) if changes else nullcontext()
-        with only_run_on(cluster_id, folder, f"{self._playbook.name}, process {os.getpid()}"), holding:
+    def _alone(self, planned: PlaybookPlan, *, changes: bool) -> Iterator[None]:
+        """Hold the cluster against other runs, and open the journal. Raises Declined while another run holds it."""
+        session, self._planned, self._record = self._session, planned, planned.record
+        journal = Journal() if session.cluster.is_read_only else journal_to_write(session)
+        self._writes = RunJournal(journal)
+        holding = held_by_group(session, owner_name(journal.folder)) if changes else nullcontext()
+        with only_run_on(planned.cluster_id, journal.folder, f"{self._playbook.name}, process {os.getpid()}"), holding:
+            if self._record is not None:
+                refuse_outdated(session.cluster, self._record)
+                self._changed, self._step_records = True, dict(self._record.steps)
             yield
 
     def _begin(self, cluster_id: str | None) -> None:
         if self._record is not None:
             edited = {"text": self._playbook.text, "source": self._playbook.source, "parameters": self._values}
-            self._writes.take_up(self._record, "resumed", **({} if edited["text"] == self._record.text else edited))
+            is_same = self._record.is_foreign or edited["text"] == self._record.text
+            self._writes.take_up(self._record, "resumed", **({} if is_same else edited))
             return
         target = self._session.target
         facts = {
@@ -222,7 +226,7 @@ class PlaybookRun:
 
     def _whole_record(self) -> PlaybookRecord:
         """The run as the journal has it now."""
-        record = read_runs(self._journal).find(self._writes.run_id)
+        record = self._writes.record.copy()
         record.steps.update(self._step_records)
         return record
 
@@ -248,18 +252,19 @@ class PlaybookRun:
         if self._session.deadline.cancelled:
             raise Cancelled("the playbook run was cancelled between two steps")
         title = shown(variables.filled(step.title, self._now()))
+        blank = PlaybookStepRecord(key, title, BEGUN, kind=kind_name(step.kind), undo=undo_name(step))
         is_resumed = self._record is not None and self._record.has_started(key)
         if step.when is not None and not is_resumed and not variables.truth(step.when, self._now()):
             value = skipped_value(step)
             reason = f"the playbook step's condition {step.when.text} is false"
-            yield self._note(PlaybookStepRecord(key, title, SKIPPED, value), reason)
+            yield self._note(blank._replace(state=SKIPPED, value=value), reason)
             return value
         if isinstance(step.kind, LoopStep):
             yield from self._pass_gate(step, key)
             yield from self._loop(step.kind, key, variables)
-            self._note(PlaybookStepRecord(key, title, DONE))
+            self._note(blank._replace(state=DONE, undo=""))
             return None
-        yield self._note(self._first_record(key, title))
+        yield self._note(self._first_record(blank))
         try:
             value = yield from self._attempts(step, key, variables)
         except Cancelled:
@@ -271,23 +276,23 @@ class PlaybookRun:
                 self._failures.append(f"{title}: {error.message}")
                 return None
             if step.on_failure == ROLLBACK:
-                raise _TakeItBack(error) from None
+                raise _TakeItBack(key, error) from None
             raise
         attempt = self._step_records[key].attempt
         kept = value if step.register or (step.undo and value == UNCHANGED) else None
-        done = self._note(PlaybookStepRecord(key, title, DONE, kept, attempt=attempt))
+        done = self._note(blank._replace(state=DONE, value=kept, attempt=attempt))
         if isinstance(step.kind, ChangeStep):
             done = done._replace(is_unnamed=title == f"{step.kind.noun} {step.kind.verb}")
         if not isinstance(step.kind, TellStep):
             yield done._replace(sentences=("nothing to do", *self._notes.pop(key, ())) if value == UNCHANGED else ())
         return value
 
-    def _first_record(self, key: str, title: str) -> PlaybookStepRecord:
+    def _first_record(self, blank: PlaybookStepRecord) -> PlaybookStepRecord:
         """An interrupted step continues with its attempt; a step that has failed starts anew."""
-        earlier = self._step_records.get(key)
+        earlier = self._step_records.get(blank.key)
         if earlier is not None and earlier.state == BEGUN:
-            return earlier._replace(title=title)
-        return PlaybookStepRecord(key, title, BEGUN, started=earlier is not None and earlier.started)
+            return blank._replace(started=earlier.started, attempt=earlier.attempt, succeeded=earlier.succeeded)
+        return blank._replace(started=earlier is not None and earlier.started)
 
     def _attempts(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         """Pass the gate and do the step, again after each failure while retries are left."""
@@ -320,7 +325,7 @@ class PlaybookRun:
         items = begun
         if items is None:
             items = variables.items(loop, self._now(), self._front.nodes)
-            self._writes.items(key, items)
+            self._writes.items(key, items, variables.shared_fields(loop))
         shape = shape_of_entries(items)
         for prefix, item in keyed_items(key, loop, items):
             inner = variables.inside(loop.variable, item, shape)
@@ -369,10 +374,12 @@ class PlaybookRun:
     def _change(self, kind: ChangeStep, key: str, variables: PlaybookVariables) -> Events:
         session = self._now()
         is_repeated = self._record is not None or self._step_records[key].attempt > 1
-        earlier = plans_of(read_history(self._journal), self._writes.run_id, key) if is_repeated else []
-        if earlier and earlier[-1].state == DONE:
+        earlier = last_plan(self._writes.record, key) if is_repeated else None
+        if earlier and earlier.state == DONE:
             return {"changed": True}
-        run = taken_up(session, earlier[-1], self._front.command) if earlier else None
+        run = taken_up(session, self._writes.record, earlier, self._front.command)
+        if run and earlier and earlier.is_foreign:
+            refuse_unshown(self._planned, key, run.plan)
         command = None
         if run is None:
             command = kind._replace(arguments=variables.arguments(kind, session))
@@ -500,11 +507,10 @@ class PlaybookRun:
 
     # -- rollback ------------------------------------------------------------------------------------------------------
 
-    def _take_all_back(self) -> Events:
-        self._risk, self._confirmed = max(Risk), None
-        plans = PlansToTakeBack(read_history(self._journal), self._writes.run_id)
-        variables = PlaybookVariables(self._values)
-        for one in list(steps_to_take_back(self._playbook.steps, self._whole_record(), variables)):
+    def _take_all_back(self, journal: Journal) -> Events:
+        self._risk, self._confirmed, record = max(Risk), None, self._whole_record()
+        plans = PlansToTakeBack(read_history(journal), record)
+        for one in steps_to_take_back(self._playbook, record, self._values, plans):
             stays = ""
             if one.step.undo and plans.needs_own_undo(one):
                 yield from self._steps(one.step.undo, f"{one.done.key}.undo.", one.variables)
@@ -519,20 +525,22 @@ class PlaybookRun:
 
     def _change_back(self, one: StepToTakeBack, plans: PlansToTakeBack) -> Events:
         """Take back the plans of a step; returns why something stays as it is."""
-        stays = []
+        stays = [one.stays] if one.stays else []
         for plan in plans.of(one.done.key):
             origin = Origin(self._front.command, undoes=plan.plan_id, part_of=f"{self._writes.run_id}:{one.done.key}")
             try:
                 if one.has_no_undo:
                     raise OperationFailed(NO_UNDO)
                 run = plan_change(self._now(), UndoPlan(plan), origin)
-            except OperationFailed as error:
+            except (Declined, OperationFailed) as error:
                 plans.leave(plan)
                 stays.append(error.message)
                 continue
+            if plan.is_foreign:
+                refuse_unshown(self._planned, one.done.key, run.plan)
             yield from self._carry_out(run, one.done.key)
             stays.extend(run.plan.warnings)
-        return "; ".join(stays)
+        return "; ".join(dict.fromkeys(stays))
 
 
 class _Ending:

@@ -9,19 +9,22 @@ The journal of changes holds their entries too, under ids of the same kind:
     playbook-ended      how the run, or the rollback, ended
 
 A step is named by its place: '2', and in a loop '3.broker=2.1'. Changes write their own plans, which name run and step
-in `part_of`. Whoever has the journal can go on, on another machine too.
+in `part_of`. On a shared cluster, other machines get a part of each entry (`changes/team/playbook_entries.py`), and
+check that part before they continue the run (`takeover.py`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from copy import copy
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, INTERRUPTED, OF_PLAYBOOKS, RUNNING, UNDONE, History, JournalledPlan
 from logctl.admin.changes.journal import Journal, entry_time, written_by
-from logctl.admin.contexts.session import Session
-from logctl.admin.runner import ChangeRun, Origin, resumed_run
-from logctl.common.errors import LogctlError, UsageError
+from logctl.admin.changes.team.journals import journal_to_read
+from logctl.admin.changes.team.playbook_entries import parameters_digest, published_key, text_digest
+from logctl.client.routing import Cluster
+from logctl.common.errors import Declined, LogctlError, StalePlan, UsageError
 from logctl.security.secrets import concealed
 
 BEGUN: Final = "begun"
@@ -36,7 +39,8 @@ OVER: Final = (DONE, SKIPPED, TAKEN_BACK, STAYS)
 class PlaybookStepRecord(NamedTuple):
     """What became of a step. `state`: begun, done, skipped, failed, taken back or stays (it has no undo).
     `started`: an attempt got as far as the cluster or a machine, so that there may be something to undo. `attempt`: the
-    number of the current or last attempt. `succeeded`: the results of the hosts that further attempts leave out."""
+    number of the current or last attempt. `succeeded`: the results of the hosts that further attempts leave out.
+    `kind` and `undo` describe the step to a machine that lacks the playbook."""
 
     key: str
     title: str
@@ -46,21 +50,22 @@ class PlaybookStepRecord(NamedTuple):
     started: bool = True
     attempt: int = 1
     succeeded: Mapping[str, Any] | None = None
+    kind: str = ""
+    undo: str = ""
 
 
 class PlaybookRecord:
-    """One run. `parameters`: as they were given, with the defaults."""
+    """One run. `parameters`: as they were given, with the defaults. `journal`: has the plans of its steps."""
 
-    def __init__(self, run_id: str, begun: Mapping[str, Any]) -> None:
+    def __init__(self, run_id: str, begun: Mapping[str, Any], journal: Journal) -> None:
         self.run_id = run_id
+        self.journal = journal
         self.at: str = begun["at"]
         self.by: str = begun["by"]
         self.pid: int = begun["pid"]
         self.name: str = begun["name"]
-        self.source: str = begun["source"]
-        self.path: str = begun.get("path", self.source)
-        self.text: str = begun["text"]
-        self.parameters: dict[str, Any] = dict(begun["parameters"])
+        self.path: str = begun.get("path", begun["source"])
+        self._set_playbook(begun)
         self.context: str | None = begun["context"]
         self.bootstrap: str = begun["bootstrap"]
         self.brokers: str = begun.get("brokers", "")
@@ -74,6 +79,32 @@ class PlaybookRecord:
         self.error = ""
         self.running = False
         self.is_rollback = False
+        self.last_by = self.by
+        self.entry_count = 1
+        self.is_shared = "serial" in begun
+        self.is_foreign = self.has_foreign_entries = bool(begun.get("foreign"))
+        self.order: dict[str, None] = {}
+        """The published keys of the steps, in the order in which the steps began."""
+        self.finished_here: set[str] = set()
+        self.reported: set[str] = set()
+        """The published keys of the steps on which other machines have worked."""
+        self.reported_items: dict[str, list[Any]] = {}
+        self.is_repeated = False
+        """`playbook run` continues the run, so no operator has chosen it."""
+        self.warnings: list[str] = []
+
+    def _set_playbook(self, entry: Mapping[str, Any]) -> None:
+        self.text: str = entry.get("text", "")
+        self.source: str = entry.get("source", "")
+        self.parameters: dict[str, Any] = dict(entry["parameters"])
+        self.digest: str = entry.get("digest") or text_digest(self.text)
+        self.parameters_digest: str = entry.get("parameters_digest") or parameters_digest(self.parameters)
+
+    def copy(self) -> PlaybookRecord:
+        """Return a record that can change independently."""
+        twin = copy(self)
+        vars(twin).update({name: copy(value) for name, value in vars(self).items()})
+        return twin
 
     @property
     def state(self) -> str:
@@ -90,23 +121,50 @@ class PlaybookRecord:
     def add(self, entry: Mapping[str, Any]) -> None:
         """Take in an entry that follows."""
         event = entry["event"].removeprefix(f"{OF_PLAYBOOKS}-")
+        is_foreign = bool(entry.get("foreign"))
+        self.entry_count += 1
+        self.has_foreign_entries |= is_foreign
         if event == "step":
-            record = PlaybookStepRecord(**{name: entry[name] for name in PlaybookStepRecord._fields if name in entry})
-            earlier = self.steps.pop(record.key, None)  # the order is that of the last entries
-            if earlier is not None and earlier.succeeded and record.state == BEGUN:
-                record = record._replace(succeeded={**earlier.succeeded, **(record.succeeded or {})})
-            self.steps[record.key] = record
+            fields = {name: entry[name] for name in PlaybookStepRecord._fields if name in entry}
+            self._add_step(PlaybookStepRecord(**fields), is_foreign)
         elif event == "items":
-            self.items[entry["key"]] = entry["items"]
+            (self.reported_items if is_foreign else self.items)[entry["key"]] = entry["items"]
         elif event == "unplanned":
             self.unplanned += [f"{entry['key']} {sentence}" for sentence in entry["sentences"]]
         elif event in ("resumed", "rollback"):
-            self.outcome, self.error, self.pid = None, "", entry["pid"]
-            self.is_rollback = event == "rollback"
-            if "text" in entry:
-                self.text, self.source, self.parameters = entry["text"], entry["source"], dict(entry["parameters"])
+            self.outcome, self.error, self.pid, self.last_by = None, "", entry["pid"], entry["by"]
+            self.is_rollback |= event == "rollback"
+            if "parameters" in entry and is_foreign == self.is_foreign:
+                self._set_playbook(entry)
         elif event == "ended":
             self.outcome, self.error = entry["outcome"], entry["error"]
+
+    def _add_step(self, record: PlaybookStepRecord, is_foreign: bool) -> None:
+        """Note a step's state. Of a step that ended here, another machine can only report the rollback."""
+        public = published_key(record.key)
+        if is_foreign and public in self.finished_here:
+            if record.state in (TAKEN_BACK, STAYS):
+                key = next(key for key in (public, *self.steps) if key in self.steps and published_key(key) == public)
+                self.steps[key] = self.steps[key]._replace(state=record.state)
+            return
+        if is_foreign:
+            self.reported.add(public)
+        elif record.state in (DONE, SKIPPED):
+            self.finished_here.add(public)
+        self.order.setdefault(public)
+        earlier = self.steps.pop(record.key, None)  # the order is that of the last entries
+        if earlier is not None and earlier.succeeded and record.state == BEGUN:
+            record = record._replace(succeeded={**earlier.succeeded, **(record.succeeded or {})})
+        self.steps.pop(public, None)
+        self.steps[record.key] = record
+
+    def step_of(self, plan: JournalledPlan) -> str | None:
+        """Return the published key of the step that made the plan; None for an undo, and for another run's plan.
+        Another machine's plan counts only for a step on which another machine has worked."""
+        run_id, _, key = (plan.part_of or "").partition(":")
+        if run_id != self.run_id or plan.undoes is not None:
+            return None
+        return None if plan.is_foreign and published_key(key) not in self.reported else published_key(key)
 
 
 class PlaybookRuns(NamedTuple):
@@ -115,9 +173,9 @@ class PlaybookRuns(NamedTuple):
     records: tuple[PlaybookRecord, ...]
 
     def find(self, wanted: str) -> PlaybookRecord:
-        """The run with this id, or the only one whose id begins so; 'last': the newest. Raises UsageError."""
-        if wanted == "last" and self.records:
-            return self.records[-1]
+        """Return the run with this id or unique prefix, or this machine's newest for 'last'. Raises UsageError."""
+        if wanted == "last" and (own := [record for record in self.records if not record.is_foreign]):
+            return own[-1]
         found = [one for one in self.records if wanted and one.run_id.startswith(wanted.lower())]
         if len(found) == 1:
             return found[0]
@@ -139,7 +197,7 @@ def read_runs(journal: Journal) -> PlaybookRuns:
             continue
         try:
             if entry["event"] == OF_PLAYBOOKS:
-                records[entry["id"]] = PlaybookRecord(entry["id"], entry)
+                records[entry["id"]] = PlaybookRecord(entry["id"], entry, journal)
             else:
                 records[entry["id"]].add(entry)
         except (LookupError, TypeError, ValueError):
@@ -149,20 +207,32 @@ def read_runs(journal: Journal) -> PlaybookRuns:
     return PlaybookRuns(tuple(records.values()))
 
 
-def plans_of(history: History, run_id: str, key: str) -> list[JournalledPlan]:
+def refuse_outdated(cluster: Cluster, record: PlaybookRecord) -> None:
+    """Raise StalePlan if another process has worked on the run since the record was read."""
+    for present in read_runs(journal_to_read(cluster, whole=True) if record.is_shared else Journal()).records:
+        if present.run_id == record.run_id and present.entry_count > record.entry_count:
+            raise StalePlan(f"playbook run {record.run_id} has changed since this plan was made", "plan it again")
+
+
+def refusal_to_continue(record: PlaybookRecord, reason: str) -> Declined:
+    """Return the error for a run whose reported progress cannot be used."""
+    rollback = f"undo its changes with `logctl playbook rollback {record.run_id}`"
+    if record.is_repeated:
+        return Declined(
+            f"the interrupted run {record.run_id} of this playbook is not continued automatically: {reason}",
+            f"review the run with `logctl playbook resume {record.run_id} --playbook FILE`, {rollback}, or add --new "
+            "to start from the cluster as it is",
+        )
+    return Declined(
+        f"playbook run {record.run_id} cannot continue on this machine: {reason}",
+        f"continue the run on the machine of {record.last_by}, or {rollback}, without --playbook",
+    )
+
+
+def plans_of(history: History, record: PlaybookRecord, key: str) -> list[JournalledPlan]:
     """The plans that a step of a run has carried out, the newest last; not those that take others back."""
-    return [one for one in history.records if one.part_of == f"{run_id}:{key}" and one.undoes is None]
-
-
-def taken_up(session: Session, record: JournalledPlan, command: str = "") -> ChangeRun | None:
-    """What is left of a plan that a step has begun; None when the step must be planned anew."""
-    if not record.steps:
-        return None
-    origin = Origin(command, resumes=record.plan_id)
-    try:
-        return resumed_run(session, record, origin)
-    except UsageError:
-        return None
+    public = published_key(key)
+    return [plan for plan in history.records if record.step_of(plan) == public]
 
 
 class RunJournal:
@@ -173,6 +243,8 @@ class RunJournal:
         self._journal = journal
         self._lock: int | None = None
         self.run_id = ""
+        self.record: PlaybookRecord
+        """The run with the entries that were written so far."""
 
     def begin(self, facts: Mapping[str, Any]) -> None:
         """A new run. `facts`: what `PlaybookRecord` reads of the first entry."""
@@ -181,7 +253,7 @@ class RunJournal:
 
     def take_up(self, record: PlaybookRecord, event: str, **edited: Any) -> None:
         """Go on with a run: 'resumed', or 'rollback'."""
-        self.run_id = record.run_id
+        self.run_id, self.record = record.run_id, record.copy()
         self._lock = self._journal.take(record.run_id)
         self._write(event, **written_by(), **edited)
 
@@ -189,8 +261,8 @@ class RunJournal:
         """From here on the run is taken back."""
         self._write("rollback", **written_by())
 
-    def items(self, key: str, items: list[Any]) -> None:
-        self._write("items", key=key, items=items)
+    def items(self, key: str, items: list[Any], shared_fields: list[str]) -> None:
+        self._write("items", key=key, items=items, fields=shared_fields)
 
     def unplanned(self, key: str, sentences: list[str]) -> None:
         self._write("unplanned", key=key, sentences=sentences)
@@ -218,7 +290,12 @@ class RunJournal:
 
     def _write(self, event: str, **more: Any) -> None:
         name = f"{OF_PLAYBOOKS}-{event}" if event else OF_PLAYBOOKS
-        self._journal.append({"id": self.run_id, "at": entry_time(), "event": name, **concealed(more)})
+        entry = {"id": self.run_id, "at": entry_time(), "event": name, **concealed(more)}
+        self._journal.append(entry)
+        if event:
+            self.record.add(entry)
+        else:
+            self.record = PlaybookRecord(self.run_id, entry, self._journal)
 
 
 def outcome_of_rollback(record: PlaybookRecord) -> str:

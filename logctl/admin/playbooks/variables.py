@@ -4,6 +4,7 @@ item of a loop, and facts of the cluster, which are fetched anew for each expres
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
@@ -139,6 +140,14 @@ class PlaybookVariables:
             found = [one for one in found if evaluate(holds, where.names, {**outer, loop.variable: one})]
         return found if loop.noun == ITEM else sorted(found, key=ORDERS[loop.noun][loop.order])
 
+    def shared_fields(self, loop: LoopStep) -> list[str]:
+        """Return the fields of the loop's items that another machine needs to continue the loop: their names, and the
+        words of its expressions. Return none if the items do not come from the cluster."""
+        is_listed = loop.noun == ITEM and not self.reads_cluster([loop.source, loop.where])
+        if loop.noun == MACHINE or is_listed or "output" in _words(loop.source):
+            return []
+        return sorted({"name", "group", "id", "topic", "number", *_words(loop.steps)})
+
     def _shape(self, name: str) -> Shape:
         if name in self._shapes:
             return self._shapes[name]
@@ -154,7 +163,7 @@ class PlaybookVariables:
             hint = "start a new run with `logctl playbook run`"
             raise OperationFailed(
                 f"the variable `{lost[0]}` was lost when the playbook run stopped: the output of a step with "
-                "hide_output is not saved",
+                "hide_output is not saved, and other machines get no output and no free text",
                 hint,
             )
         check_types(value, {name: self._shape(name) for name in names})
@@ -166,6 +175,10 @@ class PlaybookVariables:
         if "topics" in seen and (needs_configs or _names_configs(value)):
             seen["topics"] = with_configs(session, seen["topics"], self._projection)
         return {**self.values, **seen}
+
+
+def _words(value: Any) -> set[str]:
+    return {word for part in expressions_in(value) for word in re.findall(r"\w+", part.text)}
 
 
 def _names_configs(value: Any) -> bool:

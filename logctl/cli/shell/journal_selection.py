@@ -104,7 +104,7 @@ def records_to_search(
     """Return the records among which an id or 'last' is looked up. Raises UsageError if the selected cluster has none,
     or if 'last' is ambiguous for an operator at a terminal who has not confirmed the command."""
     if wanted == "last":
-        records = [record for record in records if not getattr(record, "is_foreign", False)]
+        records = [record for record in records if not record.is_foreign]
     if wanted != "last" or not records:
         return tuple(records)
     if name := target.bootstrap or target.context:
