@@ -1,4 +1,4 @@
-"""logctl audit: list, show, resume, undo. The catalogue adds share and unshare."""
+"""logctl audit: list, show, resume, undo. The catalogue adds share, unshare and close."""
 
 from __future__ import annotations
 

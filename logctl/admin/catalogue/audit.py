@@ -48,3 +48,17 @@ def unshare(
     from logctl.admin.team_setup.operations import UnshareJournal
 
     return UnshareJournal(rules_only)
+
+
+@change(actions="work.close", risk=Risk.DISRUPTIVE, example={"work_id": "1nket085cv"})
+def close(
+    work_id: Annotated[str, Argument("Id of the change or playbook run, from `logctl cluster health`.", "ID")],
+) -> Unresolved:
+    """Give up an abandoned change or playbook run of a shared journal, so that health no longer reports it.
+
+    Completed steps stay in effect, and so do throttles and temporary settings. Use this command for work that can be
+    neither resumed nor undone, or that is no longer wanted. The history keeps the entries.
+    """
+    from logctl.admin.unfinished.closing import CloseWork
+
+    return CloseWork(work_id)

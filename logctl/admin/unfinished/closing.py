@@ -67,7 +67,7 @@ class CloseWork(NamedTuple):
         journal = journal_to_read(session.cluster)
         if journal.fault:
             raise OperationFailed(f"the unfinished work cannot be read: {journal.fault}")
-        ids = [name for name in journal.open_ids if name.startswith(self.wanted.lower())]
+        ids = [name for name in journal.open_ids if self.wanted and name.startswith(self.wanted.lower())]
         if len(ids) == 1 and (journal.is_running(ids[0]) or ids[0] in journal.unread_leases):
             raise Declined(f"{ids[0]} cannot be closed while a process may be carrying it out", LEASE_ADVICE)
         work = next((work for work in stopped_work(session, journal) if [work.work_id] == ids), None)

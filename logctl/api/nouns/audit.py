@@ -39,3 +39,16 @@ class AuditCommands(Commands):
             rules_only: Remove only the cluster's rules, and keep sharing the journal.
         """
         return self._change("audit unshare", locals())
+
+    def close(
+        self,
+        work_id: str,
+    ) -> Plan:
+        """Give up an abandoned change or playbook run of a shared journal, so that health no longer reports it.
+
+        Returns the plan of `logctl audit close`; its `apply()` makes the change.
+
+        Args:
+            work_id: Id of the change or playbook run, from `logctl cluster health`.
+        """
+        return self._change("audit close", locals())

@@ -85,5 +85,5 @@ def abandoned_cause(work: StoppedWork) -> Cause:
         f"A {noun} of {work.by} is unfinished",
         f"{work.work_id} ({work.title}), begun at {work.at}, is no longer running{left}",
         hint=f"only the machine of {work.by} can finish or undo this change" if work.is_only_listed else "",
-        remedies=[*remedies, read_remedy("leave the cluster as it is", ["audit", "close", work.work_id])],
+        remedies=[*remedies, change_remedy("leave the cluster as it is", "audit close", work_id=work.work_id)],
     )
