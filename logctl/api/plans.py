@@ -106,7 +106,7 @@ class BasePlan:
             yield session
 
     def _check_rules(self, override_rules: str | None) -> None:
-        """Raise Declined if the plan is still to be applied, and the context's rules would refuse it."""
+        """Raise Declined if the plan is still to be applied, and the site's rules would refuse it."""
         if not self._applied.locked():
             with self._session(override_rules=override_rules) as session:
                 check_rules(session, self._plan, _OVERRIDE)
@@ -159,7 +159,7 @@ class Plan(BasePlan):
         self._planning_warnings = planning_warnings
 
     def preview(self, *, verbose: bool = False, override_rules: str | None = None) -> str:
-        """Return the text of `--dry-run`. This raises what the cluster or the context's rules would refuse."""
+        """Return the text of `--dry-run`. This raises what the cluster or the site's rules would refuse."""
         return preview(self._validated(override_rules), verbose=verbose).text(draw_table).rstrip("\n")
 
     def document(self, *, override_rules: str | None = None) -> dict[str, Any]:
@@ -177,7 +177,7 @@ class Plan(BasePlan):
         """Make the change, record it in the journal, and wait until the cluster shows it.
 
         `yes` and `confirm` are the shell's `-y` and `--confirm`. `on_progress` is called with each line of progress.
-        `override_rules` is the reason for breaking the context's rules, which the journal keeps.
+        `override_rules` is the reason for breaking the site's rules, which the journal keeps.
         Raises `Declined` if the guard refuses, and `StalePlan` if the resources have changed since they were read.
         """
         answer, messages = Confirmation(yes, confirm), Messages(on_progress)

@@ -23,6 +23,7 @@ from logctl.admin.changes.listing import (
 from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
+from logctl.cli.audit_rules import rules_command
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
 from logctl.cli.shell.registered import add_changes
@@ -81,7 +82,7 @@ Until = Annotated[str | None, typer.Option("--until", metavar="TIME", help="End 
 def register(app: typer.Typer) -> None:
     """Add `logctl audit`."""
     commands = {"list": list_command, "show": show_command, "resume": resume_command, "undo": undo_command}
-    add_changes(add_group(app, "audit", catalogue.__doc__ or "", **commands), "audit")
+    add_changes(add_group(app, "audit", catalogue.__doc__ or "", **commands, rules=rules_command), "audit")
 
 
 SHOWN = Listing(

@@ -157,7 +157,7 @@ def lint(
 def plan(session: Session, name: Name = None, parameters: Parameters = None) -> View:
     """Show what each step of a playbook would do, given the steps before it. Nothing is changed.
 
-    Exits with 1 if a step would be refused, and with 5 if a step breaks the context's rules.
+    Exits with 1 if a step would be refused, and with 5 if a step breaks the site's rules.
 
     \b
     Example:

@@ -10,7 +10,7 @@ from logctl.admin.plugins import ViewEntry, plugins
 VIEWS: Final[Mapping[str, ViewEntry]] = {
     "overview": ViewEntry("overview", ("ov",), "Health, traffic, lag, brokers, busiest topics and last changes."),
     "causes": ViewEntry("causes", (), "Root causes of cluster faults, with effects and fixes."),
-    "muted": ViewEntry("muted_causes", (), "Causes that are muted on this machine."),
+    "muted": ViewEntry("muted_causes", (), "Causes that are muted."),
     "ended": ViewEntry("ended_causes", (), "Incidents that have ended in the last 30 minutes."),
     "topics": ViewEntry("topics", ("t",), "Topics with sizes, rates, retention, consumer groups and faults."),
     "partitions": ViewEntry(

@@ -54,13 +54,13 @@ def rules_plan(session: Session, path: str | None) -> Plan:
     if not session.cluster.cluster_id:
         raise OperationFailed("rules are stored by cluster id, and this cluster reports no id")
     arguments, back = RulesArguments(text=text, replaces=present), RulesArguments(text=present, replaces=text)
-    plan = Plan(rules_sentence(arguments), warnings=tuple(warnings), cluster_id=session.cluster.cluster_id)
+    plan = Plan(_sentence(arguments), warnings=tuple(warnings), cluster_id=session.cluster.cluster_id)
     step = Step(set_rules.name, plan.title, arguments, Risk.DISRUPTIVE)
     if text != present:
         change, wants = Change(_RESOURCE, _state(present), _state(text)), SnapshotRequest(resources=(_RESOURCE,))
         with suppress(UsageError):  # invalid rules are not brought back
             _check(back)
-            step = step._replace(undo=Undo(set_rules.name, rules_sentence(back), back, Risk.DISRUPTIVE))
+            step = step._replace(undo=Undo(set_rules.name, _sentence(back), back, Risk.DISRUPTIVE))
     elif text is None and has_topic:
         change, wants = Change(Resource("topic", RULES_TOPIC), {}, None), SnapshotRequest((RULES_TOPIC,))
     else:
@@ -78,7 +78,7 @@ def _service_warnings(rules: SiteRules) -> list[str]:
     ]
 
 
-def rules_sentence(arguments: RulesArguments) -> str:
+def _sentence(arguments: RulesArguments) -> str:
     """Return what a step does."""
     if arguments["text"] is None:
         return f"remove {SOURCE}, and delete topic {RULES_TOPIC}"

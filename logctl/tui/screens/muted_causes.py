@@ -1,4 +1,4 @@
-"""The causes that are muted on this machine."""
+"""The causes that are muted."""
 
 from __future__ import annotations
 

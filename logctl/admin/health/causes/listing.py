@@ -49,7 +49,7 @@ class Health(TypedDict):
     causes: Annotated[
         list[Cause], "root causes of cluster and consumer group problems; they do not affect the health verdict"
     ]
-    muted: Annotated[int, "number of causes that are muted on this machine"]
+    muted: Annotated[int, "number of causes that are muted"]
 
 
 HEALTH = Listing(
