@@ -278,7 +278,8 @@ class Job:
         if isinstance(run, ChecklistRun):
             self.checklist, run.approve = run.checklist, self._approve
         elif not run.plan.steps:
-            run.close_settled_work()
+            if isinstance(run, ChangeRun):
+                run.close_settled_work()
             self.remaining = [entry.message for entry in run.plan.consequences or ()]
             self._end(JobState.DONE, None)
             return

@@ -85,12 +85,13 @@ class CauseMonitor:
             self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
         for_groups = session.deadline.at_most(min(_LAG_PATIENCE_S, session.deadline.left_s * 0.8))
-        _, (quota, limits), unfinished = together(
+        _, left_remedies, unfinished = together(
             cluster,
             lambda: self._read_groups(cluster, view, for_groups, session.watched),
             lambda: self._read_left_remedies(cluster, view, session.deadline),
             lambda: self._read_unfinished(session, view),
         )
+        quota, limits = left_remedies
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
