@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
-from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.rules.shared_rules import rules_plan
 from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, RULES_TOPIC, STATE_TOPIC, TEAM_TOPICS
@@ -78,7 +78,7 @@ class ShareJournal(NamedTuple):
             (CreateTopic(STATE_TOPIC, 2, configs={_POLICY: "compact"}), _STAYS_SMALL),
         ):
             existing = snapshot.topics.get(needed.name)
-            yield _adoption(existing, needed) if existing else _creation(session, needed, tuning)
+            yield _adoption(existing, needed) if existing else _creation(session, snapshot, needed, tuning)
         yield ReadyPlan(switch_plan(shared=True)._replace(summary=_SUMMARY))
 
 
@@ -128,7 +128,7 @@ def _adoption(topic: Topic, needed: CreateTopic) -> Operation:
     return ReadyPlan(Plan(f"use topic {topic.name}", warnings=(remark,)))
 
 
-def _creation(session: Session, needed: CreateTopic, tuning: Mapping[str, str]) -> Operation:
+def _creation(session: Session, snapshot: Snapshot, needed: CreateTopic, tuning: Mapping[str, str]) -> Operation:
     """Return the topic's creation, with the replicas and those further settings that the cluster accepts."""
     description, topic = description_of(session.cluster, session.deadline), needed
     factor = min(_REPLICAS, len(session.cluster.brokers))
@@ -139,10 +139,13 @@ def _creation(session: Session, needed: CreateTopic, tuning: Mapping[str, str]) 
         tuned = topic._replace(configs={**topic.configs, name: value})
         if description.topic_setting(name).is_offered and _is_accepted(session, tuned):
             topic = tuned
-    if not (left_out := ", ".join(name for name in tuning if name not in topic.configs)):
-        return topic
-    remark = f"topic {topic.name} gets the defaults of {left_out}, because this cluster may refuse logctl's values"
-    return CombinedOperation("", (topic, ReadyPlan(Plan("", warnings=(remark,)))))
+    plan = topic.plan(snapshot)
+    if not description.is_standard:  # the cluster may ignore the replication factor, so that is not verified
+        plan = plan._replace(changes=topic._replace(replication_factor=None).plan(snapshot).changes)
+    if left_out := ", ".join(name for name in tuning if name not in topic.configs):
+        remark = f"topic {topic.name} keeps the default {left_out}, because this cluster may refuse logctl's values"
+        plan = plan._replace(warnings=(*plan.warnings, remark))
+    return ReadyPlan(plan)
 
 
 def _is_accepted(session: Session, topic: CreateTopic) -> bool:
