@@ -150,7 +150,7 @@ RUNS: Final = Listing(
         plain("WHEN", "at", spare=USEFUL),
         plain("STATE", "state"),
         plain("BY", "by", spare=DETAIL),
-        Column("WHERE", lambda run: run["context"] or run["bootstrap"], spare=USEFUL),
+        Column("WHERE", lambda run: run["context"] or run["bootstrap"] or None, spare=USEFUL),
         plain("ERROR", "error", prose=True),
         plain("PARAMETERS", "parameters", wide=True),
         Column("STEPS", lambda run: "; ".join(run["steps"]) or None, wide=True, prose=True),
