@@ -188,13 +188,8 @@ def list_command(
     names = cache(lambda: context_names(history.records))  # only a table reads the contexts
 
     def where(plan: Any) -> object:
-        return (
-            plan["context"]
-            or names().get(plan["cluster_id"])
-            or plan["bootstrap"]
-            or (plan["foreign"] and plan["cluster_id"])
-            or ""
-        )
+        address = (context or bootstrap or "shared journal") if plan["foreign"] else plan["bootstrap"]
+        return plan["context"] or names().get(plan["cluster_id"]) or address
 
     columns = [
         column._replace(cell=where, value=column.cell) if column.title == "WHERE" else column
