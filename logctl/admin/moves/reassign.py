@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan, Step, joined_plans
+from logctl.admin.changes.operation import Operation, Plan, Step, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import skipped_topics
 from logctl.admin.contexts.session import Session
@@ -119,7 +119,9 @@ class RollBack(NamedTuple):
     def check(self) -> None:
         self.limits.check()
 
-    def resolve(self, session: Session) -> Reassign:
+    def resolve(self, session: Session) -> Operation:
+        from logctl.admin.changes.team.review import StepOperation, with_claimed_author
+
         name, targets, record = find_reassignment(self.source, session.cluster, session.deadline, for_rollback=True)
         if record is not None:
             record.refuse_unsettled("rolled back")
@@ -133,4 +135,7 @@ class RollBack(NamedTuple):
             session.front_end.warn(sentence)
         targets = tuple(target for target in targets if target.place not in deleted)
         back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)
-        return Reassign(None, self.limits, back, f"roll back {name}")
+        moves = Reassign(None, self.limits, back, f"roll back {name}")
+        if record is None or not record.is_foreign:
+            return moves
+        return StepOperation(moves.wants(), lambda snapshot: with_claimed_author(moves.plan(snapshot), record))

@@ -310,7 +310,7 @@ def test_only_the_last_plan_is_continued_and_only_on_an_unchanged_cluster(monkey
 
 
 def test_a_rollback_needs_every_origin_and_expects_the_replicas_that_the_move_left(monkeypatch):
-    targets, record = [TargetReplicas(at, (1, 3), (2, 1)) for at in (A0, B0)], Mock()
+    targets, record = [TargetReplicas(at, (1, 3), (2, 1)) for at in (A0, B0)], Mock(is_foreign=False)
     calls = fix_results(monkeypatch, reassign, find_reassignment=("plan", targets, record), deleted_partitions={B0})
     back = reassign.RollBack("last", STRICT).resolve(offline_session())
     assert (back.listed, back.limits) == ((TargetReplicas(A0, (2, 1), (1, 3)),), STRICT)
