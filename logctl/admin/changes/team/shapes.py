@@ -45,7 +45,14 @@ def prose(value: Any) -> str:
 
 
 def matching(pattern: str) -> Shape:
-    return satisfying(re.compile(pattern, re.ASCII | re.DOTALL).fullmatch, text)
+    matches = re.compile(pattern, re.ASCII | re.DOTALL).fullmatch
+
+    def check(value: Any) -> str:
+        if not (isinstance(value, str) and matches(value)):
+            raise Malformed
+        return value if value.isascii() else text(value)
+
+    return check
 
 
 def one_of(*words: str) -> Shape:
