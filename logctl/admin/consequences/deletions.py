@@ -12,6 +12,7 @@ from logctl.admin.consequences.readers import GroupPositions, reason_of
 from logctl.admin.consequences.retention import remote_only_text
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.streams.applications import ApplicationTopic, application_topics
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.topics.sizes import topic_sizes
@@ -68,7 +69,8 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:
-    """Yield a warning for each topic that was written in the last minute."""
+    """Yield a warning for each topic that was written in the last minute, except the topics that logctl writes."""
+    spans = {place: span for place, span in spans.items() if place[0] not in TEAM_TOPICS}
     written = recent_writes(session.cluster, spans, session.deadline)
     auto_create = creates_topics(session.cluster, session.deadline) if written else None
     for topic, writes in sorted(written.items()):

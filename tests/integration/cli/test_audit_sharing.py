@@ -98,7 +98,7 @@ def test_unfinished_work_is_named_by_unshare_and_resumed_by_a_colleague(ann, bob
     assert "\x1b" not in ann("audit", "list").out + ann("audit", "show", recording.plan_id).out
     assert "unfinished-work" in consequences(ann, "audit", "unshare")
     ann("audit", "resume", recording.plan_id, "-y")
-    assert "unfinished-work" not in consequences(ann, "audit", "unshare")
+    assert not {"unfinished-work", "topic-written"} & consequences(ann, "audit", "unshare")
 
 
 def test_rules_hold_up_unshare_until_their_journalled_removal(ann, bob, tmp_path):
