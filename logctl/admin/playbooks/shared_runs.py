@@ -23,7 +23,7 @@ from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
 from logctl.admin.playbooks.model import Playbook
 from logctl.admin.playbooks.reach import leaves_cluster
 from logctl.admin.playbooks.runs import FAILED, PlaybookRecord, read_runs
-from logctl.admin.sharing.topics import is_shared
+from logctl.admin.sharing.mark import is_shared
 from logctl.common.errors import UsageError
 
 

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, Metadata, metadata_request
-from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.client.connection.call import Call
@@ -72,15 +70,3 @@ def team_topics(cluster: Cluster) -> frozenset[str]:
     if known.lifetime.expired:
         return discover_in(cluster, cluster.lookup(Deadline(PATIENCE_S), TEAM_TOPICS))
     return known.topics
-
-
-def is_shared(cluster: Cluster) -> bool:
-    """Return whether the cluster keeps the team's journal. While the mark cannot be read, the topics decide. A cluster
-    that does not answer counts as not shared."""
-    with suppress(LogctlError):
-        if team_topics(cluster) >= {JOURNAL_TOPIC, STATE_TOPIC} and cluster.cluster_id:
-            from logctl.admin.sharing.tables import table_of
-
-            table = table_of(cluster, DECLARATIONS)
-            return SHARING_MARK in table.names() or bool(table.refresh(cluster)) or SHARING_MARK in table.names()
-    return False

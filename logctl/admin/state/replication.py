@@ -16,7 +16,7 @@ from logctl.admin.moves.leftovers import open_claims, restoration, running_elsew
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.throttles import throttle_settings
-from logctl.admin.sharing.topics import is_shared
+from logctl.admin.sharing.mark import is_shared
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.topics.min_isr import planned_min_isr

@@ -8,7 +8,8 @@ from typing import Final
 from logctl.admin.acls.rules import PrincipalsAndHosts, Rule, rules_for
 from logctl.admin.contexts.context_listing import TestedJournal
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, RULES_TOPIC, STATE_TOPIC, TEAM_TOPICS, is_shared
+from logctl.admin.sharing.mark import is_shared
+from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, RULES_TOPIC, STATE_TOPIC, TEAM_TOPICS
 from logctl.client.admin.cluster import denied_topics, topic_operations
 from logctl.client.admin.groups import group_operations, may_describe
 from logctl.client.deadline import Deadline

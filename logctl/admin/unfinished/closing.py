@@ -15,7 +15,8 @@ from logctl.admin.changes.team.cluster_plans import LEASE_ADVICE
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.publishing import close_work
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.topics import PATIENCE_S, is_shared
+from logctl.admin.sharing.mark import is_shared
+from logctl.admin.sharing.topics import PATIENCE_S
 from logctl.admin.unfinished.stopped_work import stopped_work
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError

@@ -10,8 +10,9 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.listing import listed
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.reading import skipped_text
+from logctl.admin.sharing.mark import is_shared
 from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import HISTORY, OPEN_WORK, is_shared
+from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
 from logctl.client.routing import Cluster
 from logctl.tui.data.collect import ReadItems
 

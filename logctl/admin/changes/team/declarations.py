@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Protocol, TypeVar
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.topics import DECLARATIONS, STATE_TOPIC, TEAM_TOPICS, discover_in, is_shared, team_topics
+from logctl.admin.sharing.mark import is_shared
+from logctl.admin.sharing.topics import DECLARATIONS, STATE_TOPIC, TEAM_TOPICS, discover_in, team_topics
 from logctl.client.routing import Cluster
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, OperationFailed

@@ -5,7 +5,7 @@ from __future__ import annotations
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.topics import is_shared
+from logctl.admin.sharing.mark import is_shared
 from logctl.client.routing import Cluster
 
 

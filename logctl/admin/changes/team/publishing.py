@@ -20,8 +20,9 @@ from logctl.admin.changes.team.open_work import closed_by
 from logctl.admin.changes.team.privacy import published
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.lease import leased
+from logctl.admin.sharing.mark import is_shared
 from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIENCE_S, is_shared
+from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIENCE_S
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
