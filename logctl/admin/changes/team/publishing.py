@@ -65,7 +65,10 @@ class PublishingJournal(Journal):
 
     def take(self, plan_id: str) -> int:
         publish_pending(self._cluster)
-        return self._with_lease(plan_id, super().take(plan_id))
+        lock = self._with_lease(plan_id, super().take(plan_id))
+        with suppress(LogctlError):
+            _reopen(self._cluster, plan_id)
+        return lock
 
     def append(self, entry: Entry) -> None:
         """Add the entry locally, and publish it. An undo also takes the lease of the plan that it undoes."""
@@ -183,6 +186,16 @@ def _publish_work(cluster: Cluster, journal: Journal, plan_id: str, note: str) -
 def unpublished_ids(cluster: Cluster) -> set[str]:
     """Return the work of which the cluster may lack entries."""
     return {path.name for path in Journal().unpublished(cluster.cluster_id).glob("*")}
+
+
+def _reopen(cluster: Cluster, plan_id: str) -> None:
+    """Copy closed work that is being resumed from the history to the unfinished work. Raises LogctlError."""
+    open_work, history, prefix = table_of(cluster, OPEN_WORK), table_of(cluster, HISTORY), f"{plan_id}/"
+    if open_work.refresh(cluster) or any(name.startswith(prefix) for name in open_work.names()):
+        return
+    history.refresh(cluster)
+    names = (name for name in history.names() if name.startswith(prefix))
+    open_work.write(cluster, {name: entry for name in names if (entry := history.document(name))})
 
 
 def close_work(cluster: Cluster, ids: Collection[str]) -> None:

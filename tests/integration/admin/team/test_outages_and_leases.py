@@ -67,6 +67,18 @@ def test_a_plan_whose_lease_is_held_is_running_and_cannot_be_taken(team, address
     assert (states(ann)["create topic wanted"], open_work(address)) == ("done", [])
 
 
+def test_closed_work_that_is_resumed_is_unfinished_again(team, address):
+    ann, bob = team
+    plan_id = abandoned(ann, "again")
+    bob("audit", "close", plan_id, "-y")
+    assert plan_id not in bob("cluster", "health").out
+    with pytest.raises(crashing.Crash):
+        crashing.Operator(ann.home, address).run(f"audit resume {plan_id} -y", crash_after=2)
+    assert f"audit resume {plan_id}" in bob("cluster", "health").out
+    bob("audit", "resume", plan_id, "-y")
+    assert open_work(address) == []
+
+
 def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_later(team, address, data):
     ann, bob = team
     places = f"{JOURNAL_TOPIC}:0", f"{STATE_TOPIC}:0", f"{STATE_TOPIC}:1"
