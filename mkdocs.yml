@@ -91,7 +91,6 @@ nav:
           - reference/settings.md
           - reference/containers.md
           - reference/security.md
-          - reference/shared-journal.md
           - reference/tiered-storage.md
           - reference/backup.md
           - reference/metrics.md
