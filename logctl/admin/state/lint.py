@@ -77,8 +77,8 @@ class _Lint:
         for condition in rules.conditions:
             self._apply(condition, topics)
         for entry in rules.protected:
-            names = listed([f"{kind} {name}" for kind, names in entry.patterns.items() for name in names])
-            self.add("undecided", f"{entry.where}: the protection of {names} depends on what the cluster has now")
+            protected = listed([f"{kind} {name}" for kind, names in entry.patterns.items() for name in names])
+            self.add("undecided", f"{entry.where}: the protection of {protected} depends on what the cluster has now")
 
     def _add_mismatches(self, item: Item, mismatches: Iterable[NameMismatch]) -> None:
         for mismatch in mismatches:
