@@ -18,11 +18,11 @@ from logctl.admin.sharing.topics import PATIENCE_S, TEAM_TOPICS
 from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
-from logctl.client.routing import Cluster, leaderless, refusal, refusal_in
+from logctl.client.producing.single_batch import append_batch
+from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.errors import WireError
-from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.record_list import read_records
 from logctl.wire.records import Record, build_batch, iter_batches, read_header
 
@@ -159,18 +159,7 @@ class DocumentTable:
         if records and cluster.is_read_only:
             raise OperationFailed(f"topic {self.place[0]} is not written from a read-only context")
         for batch in _batches(records):
-            _with_leader(cluster, self.place, partial(self._produce, cluster, batch))
-
-    def _produce(self, cluster: Cluster, batch: bytes, deadline: Deadline) -> None:
-        topic, number = self.place
-        data = TopicProduceData(
-            name=topic, topic_id=cluster.topic_ids[topic], partition_data=[PartitionProduceData(number, batch)]
-        )
-        request = ProduceRequest(acks=-1, timeout_ms=int(deadline.left_s * 900), topic_data=[data])
-        response = cluster.client.ask(cluster.address(cluster.leaders[self.place].node_id), request, deadline)
-        result = response.responses[0].partition_responses[0]
-        if error := refusal_in(result, f"topic {topic}", name=topic):
-            raise error
+            _with_leader(cluster, self.place, partial(append_batch, cluster, self.place, batch))
 
 
 @dataclass
