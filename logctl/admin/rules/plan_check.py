@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.changes.guard import RulesCheck, broken_rules_text
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, ruling_contexts
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC
+from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
 from logctl.client.deadline import Deadline
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.rules.rules_file import SiteRules
@@ -32,12 +33,22 @@ def rules_check(session: Session, plan: Plan) -> RulesCheck:
             message = f"the rules of context {context.name} cannot be used: {error.message}"
             return RulesCheck(fault=UsageError(message, error.hint))
         broken += _broken(rules, plan, session)
+    if plan.services and not session.cluster.cluster_id:
+        _ask_named_cluster(session)
     if plan.cluster_id or session.cluster.cluster_id:
         broken += _of_cluster(session, plan) if _reaches_broker(session, plan) else _of_copy(session, plan)
     checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
     if checked.broken and checked.override:
         session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
     return checked
+
+
+def _ask_named_cluster(session: Session) -> None:
+    """Ask for the team's topics if the operator has named brokers. A service's change goes on without an answer."""
+    context = session.connection_settings.context
+    if session.target.bootstrap or (context and context.bootstrap_servers):
+        with suppress(LogctlError):
+            team_topics(session.cluster)
 
 
 def _reaches_broker(session: Session, plan: Plan) -> bool:

@@ -70,7 +70,7 @@ def rules_plan(session: Session, path: str | None) -> Plan:
 
 def _service_warnings(rules: SiteRules) -> list[str]:
     return [
-        f"{entry.where}: a command that contacts only a service cannot read {SOURCE}; "
+        f"{entry.where}: a command that names no broker cannot read {SOURCE}; "
         f"to protect {kind}s there too, also name the file in the context"
         for entry in rules.protected
         for kind in entry.patterns

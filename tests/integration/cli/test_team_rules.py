@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.clusters.local_cluster import several_up
+from support.clusters.registry import avro_record, running_registry
 from support.team import Operator, share, team_table
 
 from logctl import api
@@ -150,3 +151,12 @@ def test_malformed_mutes_are_skipped_and_expired_mutes_dropped(ann, address):
         table.refresh(cluster)
         assert "mutes/0" not in table.names()
     ann("cluster", "unmute", "--all")
+
+
+def test_published_rules_bind_the_change_of_a_service_which_is_journalled_too(ann, job, address):
+    publish(ann, "protected:\n  - {subjects: pay-value, message: Ask first.}\n")
+    Path("order.avsc").write_text(avro_record("id"))
+    with running_registry() as registry:
+        job("schema", "register", "pay-value", "order.avsc", "--registry", registry.url)
+        job("schema", "delete", "pay-value", "--registry", registry.url, "-y", code=5)
+    assert "pay-value" in ann("audit", "list", "-b", address).out

@@ -10,7 +10,7 @@ from logctl.client.routing import Cluster
 
 
 def journal_to_write(session: Session, plan: Plan | None = None) -> Journal:
-    """Return the journal for a change or a playbook run. A change of a service alone has asked no broker."""
+    """Return the journal for a change or a playbook run. A change of a service may have asked no broker."""
     if plan and any(step.action.startswith("sharing.") for step in plan.steps):
         from logctl.admin.changes.team.publishing import SwitchingJournal
 
