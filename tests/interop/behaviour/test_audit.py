@@ -72,12 +72,15 @@ def test_a_wrong_value_stops_a_plan_before_its_irreversible_step(
 def test_a_shared_journal_lets_a_colleague_undo_a_change(logctl: Logctl, fresh: Fresh, home: Path) -> None:
     name = fresh("shared")
     logctl("acl", "preset", "team", "--principal", "User:alice", "--dry-run")
-    logctl("audit", "share", "-y")
+    rules = home / "rules.yaml"
+    rules.write_text("protected: []\n")
+    logctl("audit", "share", "--rules", str(rules), "-y")
     try:
+        assert logctl("audit", "rules").out == rules.read_text()
         made = logctl("topic", "create", name, "-o", "json").json["id"]
         Path(logctl("audit", "list", "-o", "json").json["journal"]).unlink()
         assert logctl("audit", "list", "--topic", name, "-o", "name").out.split() == [made]
         logctl("audit", "undo", made, "-y")
     finally:
-        logctl("audit", "unshare", "-y")
+        logctl("audit", "unshare", "-y", "--override-rules", "the test ends")
     assert not {name, "_logctl_journal", "_logctl_state"} & {*logctl("topic", "list", "-o", "name").out.split()}

@@ -26,6 +26,7 @@ from logctl.wire.messages.sasl_handshake import SaslHandshakeResponse
 __all__ = ["cluster", "home"]
 
 WITHOUT_TRACE = re.compile(
+    r"state lint|"
     r"up|down|dash|completion|apache link|metrics setup|(engine|tls|service connect plugin) .*|context (?!test).*"
     r"|service (list|logs|stop)|node (ssh-check|exec|logs|stop|format|status)|playbook (list|show|lint)"
 )

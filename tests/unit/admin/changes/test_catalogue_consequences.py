@@ -15,6 +15,7 @@ WITHOUT_CONSEQUENCES = {
     "reassign throttle set": THROTTLE,
     "reassign throttle clear": THROTTLE,
     "compact restore": "it puts back the cleaner's settings that an interrupted trigger left",
+    "audit close": "it changes only the journal; its plan warns of the settings that the work has left",
     "node start": "it interrupts no client, and no broker may be running to be asked",
     "connector resume": "the connector continues from its offsets",
     "connector log-level": "it changes only what workers log",
