@@ -157,6 +157,7 @@ DESCRIBED = Listing(
             Column("STATUSES", lambda group: ",".join(status["code"] for status in group["statuses"]) or None),
         ),
         last_columns=_TASK_COLUMNS,
+        details=lambda group: "".join(f"{clause}\n" for clause in expiry_clauses(group)),
         last_item_columns=EXPIRY_COLUMNS,
         plain_columns=lambda group: _OF_STREAMS_MEMBERS if group["type"] == "streams" else None,
     ),
@@ -251,7 +252,6 @@ def _headline(item: Mapping[str, Any]) -> str:
         *([f"epoch {item['epoch']}"] if item["epoch"] is not None else []),
         f"coordinator {coordinator['id']} ({coordinator['address']})",
         f"members {len(item['members'])}",
-        *expiry_clauses(item),
     ]
     lines = [", ".join(parts), *(f"{status['detail']}; {status['remedy']}" for status in item["statuses"])]
     return "".join(f"{neutral(line)}\n" for line in lines)

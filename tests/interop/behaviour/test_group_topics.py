@@ -133,7 +133,7 @@ def test_the_expiry_of_offsets_is_found_behind_the_newest_records(logctl: Logctl
         logctl("group", "reset", name, "--topic", f"{name}:{number}", "--to-latest", "-y")
     expiry = lag(logctl, name)["offsets_expiry"]
     assert moments_ms[0] <= expiry["at_ms"] - expiry["retention_ms"] <= moments_ms[1]
-    assert "offsets expire in 6 d" in logctl("group", "describe", name).out
+    assert logctl("group", "describe", name, "-o", "json").json["groups"][0]["offsets_expiry"]["at_ms"]
 
 
 def test_an_allowed_delay_decides_the_verdict(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:

@@ -409,7 +409,7 @@ def _headline(item: Mapping[str, Any]) -> str:
             if item["never_catches_up"] and (item["lag_rate"] or 0) > 0
             else []
         ),
-        *expiry_clauses(item),
+        *(expiry_clauses(item) if item["total_lag"] else []),
     ]
     verdict = f"{state_of(item) or 'no lag verdict'}: {item['reason']}"
     remedy = f"; {item['remedy']}" if item["remedy"] else ""
