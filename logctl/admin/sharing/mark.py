@@ -19,3 +19,16 @@ def is_shared(cluster: Cluster) -> bool:
             table = table_of(cluster, DECLARATIONS)
             return SHARING_MARK in table.names() or bool(table.refresh(cluster)) or SHARING_MARK in table.names()
     return False
+
+
+def warn_of_missing_mark(cluster: Cluster) -> None:
+    """After `is_shared` has said no, warn if the topics exist and are no copy. Any writer can remove the mark."""
+    with suppress(LogctlError):
+        if STATE_TOPIC in cluster.topic_ids and team_topics(cluster) >= {JOURNAL_TOPIC, STATE_TOPIC}:
+            from logctl.admin.sharing.tables import table_of
+
+            if not table_of(cluster, DECLARATIONS).has_copies:
+                cluster.warn_operator(
+                    "the cluster has the topics of a shared journal, but sharing is off, so only this machine's "
+                    "journal is used; run `logctl audit share` or `logctl audit unshare`"
+                )

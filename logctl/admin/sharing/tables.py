@@ -14,13 +14,13 @@ from functools import partial
 from typing import Any, Final, TypeVar
 from weakref import WeakKeyDictionary
 
-from logctl.admin.sharing.topics import PATIENCE_S, TEAM_TOPICS
+from logctl.admin.sharing.topics import PATIENCE_S, TEAM_TOPICS, discover_in
 from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.producing.single_batch import append_batch
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, LogctlError, NotFound, OperationFailed
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.record_list import read_records
@@ -34,6 +34,8 @@ _MAX_TABLE_BYTES: Final = 512 << 20
 _RECORD_BYTES: Final = 100
 _FETCH: Final = FetchOptions(max_bytes=2 << 20, partition_bytes=2 << 20)
 _KEY: Final = re.compile(r"(.+)#(\d{1,4})/(\d{1,4})", re.DOTALL)
+_SPREAD_S: Final = 1.0
+"""How long a broker may not know of a new topic."""
 _REST_S: Final = 20.0
 _RELOAD_S: Final = 1800.0
 """Shorter than the time for which the topics keep tombstones."""
@@ -202,7 +204,11 @@ def _with_leader(cluster: Cluster, place: TopicPartition, request: Callable[[Dea
                 raise
         is_repeated = True
         backoff.pause(deadline)
-        cluster.refresh(deadline, TEAM_TOPICS)
+        if (
+            place[0] not in discover_in(cluster, cluster.refresh(deadline, TEAM_TOPICS))
+            and deadline.elapsed_s > _SPREAD_S
+        ):
+            raise NotFound(f"topic {place[0]} was deleted")
 
 
 def _batches(records: Sequence[_KeyAndValue]) -> Iterator[bytes]:

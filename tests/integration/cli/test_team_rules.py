@@ -11,7 +11,7 @@ from support.team import Operator, share, team_table
 
 from logctl import api
 from logctl.admin.sharing.tables import DocumentTable
-from logctl.admin.sharing.topics import DECLARATIONS, RULES, RULES_TOPIC
+from logctl.admin.sharing.topics import DECLARATIONS, RULES, RULES_TOPIC, SHARING_MARK
 from logctl.client.routing import leaderless
 
 PROTECTION = "protected:\n  - {topics: pay, message: Ask first.}\n"
@@ -160,3 +160,13 @@ def test_published_rules_bind_the_change_of_a_service_which_is_journalled_too(an
         job("schema", "register", "pay-value", "order.avsc", "--registry", registry.url)
         job("schema", "delete", "pay-value", "--registry", registry.url, "-y", code=5)
     assert "pay-value" in ann("audit", "list", "-b", address).out
+
+
+def test_a_removed_mark_is_warned_of_and_the_rules_stay(ann, job, address):
+    publish(ann)
+    with team_table(address, DECLARATIONS) as (cluster, table):
+        table.remove(cluster, [SHARING_MARK])
+    job(*DELETION, code=5)
+    warnings = job("audit", "list", "-b", address).err, job("topic", "create", "unseen").err
+    share(ann)
+    assert all("sharing is off" in text for text in warnings), warnings

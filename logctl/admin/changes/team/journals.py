@@ -5,7 +5,7 @@ from __future__ import annotations
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.mark import is_shared
+from logctl.admin.sharing.mark import is_shared, warn_of_missing_mark
 from logctl.client.routing import Cluster
 
 
@@ -16,6 +16,7 @@ def journal_to_write(session: Session, plan: Plan | None = None) -> Journal:
 
         return SwitchingJournal(session)
     if not (session.cluster.cluster_id and is_shared(session.cluster)):
+        warn_of_missing_mark(session.cluster)
         return Journal()
     from logctl.admin.changes.team.publishing import PublishingJournal
 
@@ -26,6 +27,7 @@ def journal_to_read(cluster: Cluster, *, whole: bool = False) -> Journal:
     """Return this machine's journal, with the team's unfinished work if the cluster is shared. `whole`: with its
     finished work too, which takes longer as the history grows."""
     if not is_shared(cluster):
+        warn_of_missing_mark(cluster)
         return Journal()
     from logctl.admin.changes.team.merged import MergedJournal
     from logctl.admin.changes.team.publishing import publish_pending, unpublished_ids
