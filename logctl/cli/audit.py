@@ -15,6 +15,7 @@ from logctl.admin.changes.listing import (
     UNNAMED,
     OfJournal,
     ShownPlan,
+    author_text,
     listed,
     overrides_cell,
     plan_text,
@@ -104,7 +105,7 @@ SHOWN = Listing(
         (
             plain("WHEN", "at"),
             plain("PLAN-STATE", "state"),
-            plain("BY", "by"),
+            Column("BY", author_text),
             plain("COMMAND", "command"),
             plain("TITLE", "title"),
             plain("CONTEXT", "context"),

@@ -50,6 +50,7 @@ class JournalledPlan:
         self.at: str = planned.get("at", "")
         self.changed_at = self.at
         self.by: str = planned.get("by", "")
+        self.login: str | None = planned.get("login")
         self.pid: int = planned.get("pid", 0)
         self.command: str = planned.get("command", "")
         self.context: str | None = planned.get("context")

@@ -33,6 +33,7 @@ class ListedPlan(TypedDict):
         "change), running, undone or partly undone",
     ]
     by: Annotated[str, "user@host that made the change"]
+    login: Annotated[str | None, "the author's SASL user, on a shared cluster"]
     command: str
     title: str
     context: Annotated[str | None, "the context used for the change; null if no context was used"]
@@ -82,6 +83,11 @@ class OfJournal(TypedDict):
     shared_error: Annotated[str | None, "why the changes of other operators may be missing; otherwise null"]
 
 
+def author_text(plan: Mapping[str, Any]) -> str:
+    """Return the author, with the login that tells the users of one container or runner apart."""
+    return f"{plan['by']} as {plan['login']}" if plan.get("login") else str(plan["by"])
+
+
 def overrides_cell(plan: Mapping[str, Any]) -> str | None:
     """Return the plan's overrides as one cell. A dashboard recording of an older release has none."""
     overrides = plan.get("overrides", ())
@@ -100,7 +106,7 @@ LISTED = Listing(
         plain("ID", "name"),
         plain("WHEN", "at"),
         plain("STATE", "state"),
-        plain("BY", "by", spare=DETAIL),
+        Column("BY", author_text, spare=DETAIL),
         Column("WHERE", lambda plan: plan["context"] or plan["bootstrap"], spare=USEFUL),
         plain("WHAT", "title", prose=True),
         plain("COMMAND", "command", wide=True, prose=True),
@@ -121,6 +127,7 @@ def listed(record: JournalledPlan) -> ListedPlan:
         "at": record.at,
         "state": record.state,
         "by": record.by,
+        "login": record.login,
         "command": record.command,
         "title": record.title,
         "context": record.context,
@@ -182,9 +189,10 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
     )
     address = "another machine" if plan["foreign"] else plan["bootstrap"] or "a service"
     target = plan["context"] or f"{address}, cluster {plan['cluster_id'] or '(unknown)'}"
+    origin = f"{plan['command']} was run" if plan["command"] else "planned"
     lines = [
         f"{plan['name']}  {plan['title']}: {plan['state']}",
-        f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} on {target}",
+        f"{origin} by {author_text(plan)} at {plan['at']} on {target}",
         *(f"resumed by {user}" for user in plan["resumed_by"]),
         *([f"now being run by {plan['running_by']}"] if plan["running_by"] else []),
         *(line for entry in plan.get("overrides", ()) for line in _override_lines(entry)),

@@ -66,3 +66,9 @@ def test_a_running_plan_names_the_user_who_resumed_it():
     record.running = True
     with pytest.raises(Declined, match="process 7 of bob@west"):
         record.refuse_unsettled("undone")
+
+
+def test_the_login_counts_as_an_author():
+    change = change_of("broker 1")
+    change.login = "ci"
+    assert [HistoryFilter(authors=[name]).accepts(change) for name in ("ci", "cd")] == [True, False]

@@ -120,6 +120,7 @@ _AUTHOR: Final = {"by": lambda name: prose(name)[:120]}
 _INVOCATION: Final = {
     "pid": INT32,
     "command": prose,
+    "login": prose,
     "undoes": nullable(PLAN_ID),
     "part_of": nullable(matching(r"[0-9a-z]{10}:.{1,2000}")),
     "override_reason": nullable(prose),

@@ -26,7 +26,7 @@ from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIEN
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import Declined, LogctlError
+from logctl.common.errors import Declined, LogctlError, NotFound
 from logctl.common.private_folders import make_private_folder
 
 Entry = Mapping[str, Any]
@@ -77,6 +77,8 @@ class PublishingJournal(Journal):
             if undoes := entry.get("undoes"):
                 self._lease(turn, undoes)
             turn.is_first_unpublished = self._note_unpublished(entry["id"])
+            if (access := self._session.connection_settings.access) and access.login:
+                entry = {**entry, "login": access.login.user}
         entry = {**entry, "serial": f"{turn.name}.{len(turn.entries)}"}
         super().append(entry)
         turn.entries.append(entry)
@@ -131,7 +133,7 @@ class PublishingJournal(Journal):
         try:
             _send(self._cluster, turn.entries, turn.sent, closed_by(turn.entries) if is_over else set())
         except LogctlError as error:
-            if not self._next_attempt.timeout_s:
+            if not (self._next_attempt.timeout_s or isinstance(error, NotFound)):  # sharing may have been turned off
                 self._cluster.warn_operator(
                     f"the shared journal cannot be written ({error.message}); the change is in this machine's journal, "
                     "and its next change or `logctl audit list` publishes the entries"
