@@ -151,7 +151,10 @@ def test_a_record_behind_an_older_backlog_makes_the_expiry_a_warning(
     cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, monkeypatch
 ) -> None:
     name = fresh("plain")
-    monkeypatch.setattr("logctl.admin.groups.offset_expiry._retentions_ms", lambda *_: {name: 1})
+    monkeypatch.setattr(
+        "logctl.admin.groups.offset_expiry._retentions_ms",
+        lambda _, lags, __: {one.group.name: 1 for one in lags if one.group.name == name},
+    )
 
     def severities():
         [report] = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"]
