@@ -18,6 +18,7 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.compaction.cleaner_settings import (
     LAG_ADVICE,
     TEMPORARY,
@@ -239,6 +240,11 @@ class CompactNow(NamedTuple):
         partition that does not exist, or is not compacted."""
         cluster, deadline = session.cluster, session.deadline
         names = _existing(cluster, self.topics, deadline)
+        has_request = cluster.offers("CompactPartitions")
+        left_open = {} if has_request else open_triggers(cluster)
+        foreign = [trigger.plan_id for topic, trigger in left_open.items() if topic in names and trigger.by]
+        if wait_for_leases(session, foreign):
+            left_open = open_triggers(cluster)
         compacted, failures = _compacted(cluster, names, deadline)
         for error in failures.values():
             raise error
@@ -260,11 +266,9 @@ class CompactNow(NamedTuple):
             name: {setting: _own(configs.get(setting)) for setting in (_POLICY, *TEMPORARY)}
             for name, configs in compacted.items()
         }
-        has_request = cluster.offers("CompactPartitions")
         if not has_request and (obstacle := trigger_support(cluster, names, deadline).obstacle):
             message = f"compaction cannot be triggered here: {obstacle}, which a trigger needs"
             raise NotOffered(message, "wait for the cluster, which compacts topics on its own schedule")
-        left_open = {} if has_request else open_triggers(cluster)
         refuse_running(left_open, names)
         return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)
 

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.journalled import reassignments_of
 from logctl.admin.moves.leftovers import claims_in
@@ -68,8 +69,13 @@ def _digest(request: Operation | Unresolved, snapshot: Snapshot) -> str:
 
 
 def _interrupted_plan(session: Session, request: Operation | Unresolved) -> JournalledPlan | None:
-    """The cluster's last reassignment, if it was interrupted and was planned for the same request."""
-    for record in reassignments_of(session.cluster, session.deadline)[-1:]:
+    """The cluster's last reassignment, if it was interrupted and was planned for the same request. First waits for
+    the lease of another machine's plan for that request."""
+    records = reassignments_of(session.cluster, session.deadline)
+    if running := [record for record in records if record.is_foreign and record.running]:
+        digest = _digest(request, observe(session, SnapshotRequest(None)))
+        wait_for_leases(session, [record.plan_id for record in running if _is_for(record, digest)])
+    for record in records[-1:]:
         if record.state in (INTERRUPTED, UNKNOWN) and not record.is_foreign:
             digest = _digest(request, observe(session, SnapshotRequest(None)))
             if _is_for(record, digest):

@@ -10,13 +10,15 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from logctl.admin.changes.history import INTERRUPTED, RUNNING
+from logctl.admin.changes.history import INTERRUPTED, RUNNING, read_history
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.team.journals import journal_to_read
+from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.changes.team.playbook_entries import parameters_digest, text_digest
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.expressions.parameters import SECRET, converted
+from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
 from logctl.admin.listings import shell_words
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
@@ -110,6 +112,10 @@ def repeated_run(session: Session, playbook: Playbook, values: Mapping[str, Any]
     wanted = cluster.cluster_id, text_digest(playbook.text), parameters_digest(values)
     records = read_runs(journal_to_read(cluster, whole=True)).records
     same = [record for record in records if (record.cluster_id, record.digest, record.parameters_digest) == wanted]
+    if same and same[-1].state in (INTERRUPTED, RUNNING) and _wait_for_run(session, same[-1]):
+        same = [read_runs(journal_to_read(cluster, whole=True)).find(same[-1].run_id)]
+        if same[-1].run_id not in same[-1].journal.open_ids:
+            return None
     if same and same[-1].state in (INTERRUPTED, RUNNING):
         same[-1].is_repeated = True
         return same[-1]
@@ -118,3 +124,9 @@ def repeated_run(session: Session, playbook: Playbook, values: Mapping[str, Any]
         f"`logctl playbook rollback {unfinished[-1].run_id}` undoes them"
     )
     return None
+
+
+def _wait_for_run(session: Session, record: PlaybookRecord) -> bool:
+    """Wait for the leases of a run, its plan and its lock, which expire separately. Returns whether any was held."""
+    plans = [plan.plan_id for plan in read_history(record.journal).records if plan.running and record.step_of(plan)]
+    return wait_for_leases(session, [record.run_id, *plans], [PLAYBOOK_LOCK_GROUP])

@@ -8,10 +8,11 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
+from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.facts import facts_of, with_min_isr
 from logctl.admin.moves.goals import MoveGoal
-from logctl.admin.moves.journalled import unfinished_reassignments
+from logctl.admin.moves.journalled import targets_of, unfinished_reassignments
 from logctl.admin.moves.leftovers import open_claims, restoration, running_elsewhere
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassign import Reassign
@@ -70,6 +71,8 @@ def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> 
     factors = {topic.name: topic.replication_factor for topic in declared.topics if topic.replication_factor}
     if not factors:
         return None
+    if "moving" not in limits.allowed and is_shared(session.cluster):
+        wait_for_leases(session, _moves_elsewhere(session, set(factors)))
     seen = observe(session, SnapshotRequest(tuple(factors)))
     unfinished = _interrupted_topics(session) if any(topic.leaving for topic in seen.topics.values()) else set()
     moved = [
@@ -125,6 +128,15 @@ def _unowned_throttle_warnings(session: Session, topics: set[str]) -> tuple[str,
         "outlasts the move, remove it with `logctl reassign throttle clear --all`"
     )
     return (warning,) if throttled else ()
+
+
+def _moves_elsewhere(session: Session, topics: set[str]) -> list[str]:
+    """Return the ids of other machines' running plans that move any of the topics."""
+    return [
+        record.plan_id
+        for record in unfinished_reassignments(session.cluster, session.deadline)
+        if record.is_foreign and record.running and any(target.place[0] in topics for target in targets_of(record))
+    ]
 
 
 def _interrupted_topics(session: Session) -> set[str]:

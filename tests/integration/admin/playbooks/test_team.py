@@ -5,6 +5,7 @@ import secrets
 import shutil
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.change_laws.reader import Fact, StateReader
@@ -13,6 +14,7 @@ from support.killed_commands import Kill, KillableCommands
 from support.team import Operator, share, team_table
 
 from logctl import api
+from logctl.admin.changes.team import lease_wait
 from logctl.admin.changes.team.playbook_entries import parameters_digest, text_digest
 from logctl.admin.playbooks.runs import PlaybookStepRecord
 from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
@@ -134,6 +136,21 @@ def test_another_operator_ends_a_killed_run(shell, bob, address, name, verb, kil
     assert not has_quota(address, name)
     assert has_topic(address, name) == (verb != "rollback")
     assert run_id not in open_work(address)
+
+
+def test_a_repeated_run_waits_for_each_lease_of_the_killed_run(shell, bob, address, name, monkeypatch):
+    words = "playbook", "run", shell.write(BACKFILL, PARAMETERS), "-p", f"app={name}", "-y"
+    shell(*words, kill=QUOTA_SENT, code=-9)
+    run_id = newest(bob)["name"]
+    locks = (shell.home / "state/logctl/running").iterdir()
+    groups = ["logctl-playbooks", *(f"logctl-change-{lock.name}" for lock in locks)]
+
+    def expire_next(_):
+        shell("group", "remove-members", groups.pop(), "--all", "--if-exists", "-y")
+
+    monkeypatch.setattr(lease_wait, "Backoff", lambda: Mock(pause=expire_next))
+    assert bob.json(*words)["name"] == run_id
+    assert not has_quota(address, name)
 
 
 def test_the_api_refuses_its_plan_after_a_colleague_has_ended_the_run(shell, ann, bob, address, name, monkeypatch):

@@ -2,6 +2,8 @@
 
 import os
 import signal
+from contextlib import ExitStack
+from unittest.mock import Mock
 
 import pytest
 from support.change_laws import operator as crashing
@@ -9,6 +11,7 @@ from support.clusters.local_cluster import several_up
 from support.team import Operator, share, team_table
 from support.waiting import wait_until
 
+from logctl.admin.changes.team import lease_wait
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.sharing.lease import leased
 from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
@@ -77,6 +80,36 @@ def test_closed_work_that_is_resumed_is_unfinished_again(team, address):
     assert f"audit resume {plan_id}" in bob("cluster", "health").out
     bob("audit", "resume", plan_id, "-y")
     assert open_work(address) == []
+
+
+def abandoned_move(operator, topic, line):
+    """Create the topic, and return the id of a move that crashed after setting its throttle."""
+    operator("topic", "create", topic, "--replica-assignment", "1")
+    doomed = crashing.Operator(operator.home, operator.bootstrap)
+    with pytest.raises(crashing.Crash):
+        doomed.run(line, crash_after=5)
+    return doomed.plan_id
+
+
+@pytest.mark.parametrize("command", ["state apply {file}", "reassign move {topic} --to 1,2"])
+def test_a_repeated_job_waits_for_the_lease_of_the_killed_job(team, address, tmp_path, monkeypatch, command):
+    ann, bob = team
+    topic, file = command.split()[0], tmp_path / "state.yaml"
+    file.write_text(f"owner: shop\ntopics: [{{name: {topic}, partitions: 1, replication_factor: 2}}]")
+    line = f"{command.format(file=file, topic=topic)} --throttle 1MiB -y"
+    plan_id, job = abandoned_move(ann, topic, line), crashing.Operator(bob.home, address)
+    with open_session(ClusterTarget(address), 30) as session, ExitStack() as lease:
+        lease.enter_context(leased(session, LEASE_PREFIX + plan_id, "cy", 30, 30))
+        with monkeypatch.context() as impatient:
+            impatient.setattr(lease_wait, "_WAIT_S", 0.0)
+            assert job.run(line).code == 5
+        monkeypatch.setattr(lease_wait, "Backoff", lambda: Mock(pause=lambda _: lease.close()))
+        repeated = job.run(line)
+    assert (repeated.code, open_work(address)) == (0, []), repeated.err
+    assert f"holds the lease of {plan_id}" in repeated.err
+    for operator in team:
+        for words in (["list"], ["status"], ["status", plan_id]):
+            assert "resume" not in operator("reassign", *words).out
 
 
 def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_later(team, address, data):
