@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Filter, Rule
-from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics, with_running_moves
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics, with_running_moves
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, declaration
@@ -18,6 +18,7 @@ from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.hidden import may_match_hidden_topics
 from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.unfinished.stopped_work import changed_by_open_runs
 from logctl.admin.unfinished.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.users import users
 from logctl.admin.wording import listed
@@ -97,11 +98,28 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
         left_out.append("topics may be missing, because this user may not describe all topics; narrow --topic")
     if as_far_as_offered:
         left_out += _settings_left_out(session)
+    _warn_of_open_runs(session, scope, found)
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}
     for kind in [kind for kind in scopes if is_incomplete.get(kind)]:
         del scopes[kind]
         left_out.append(f"the file has no scope for {kind}, so that --delete spares the {kind} that were not exported")
     return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures, denial)
+
+
+def _warn_of_open_runs(session: Session, scope: OwnerScope, found: Mapping[str, Any]) -> None:
+    """Warn of exported resources that an unfinished playbook run has changed, and may have meant to change back."""
+
+    def is_exported(resource: Resource) -> bool:
+        if resource.kind == "acl":
+            return any(str(Rule(**rule)) == resource.name for rule in found.get("acls", ()))
+        return (kind := f"{resource.kind}s") in found and scope.covers(kind, resource.name)
+
+    for run, changed in changed_by_open_runs(session):
+        if names := sorted(map(str, filter(is_exported, changed))):
+            session.front_end.warn(
+                f"{run} is unfinished and has changed {listed(names, 10)}, so the exported values may be temporary; "
+                "export again after that run has finished or was rolled back"
+            )
 
 
 def _settings_left_out(session: Session) -> Iterator[str]:

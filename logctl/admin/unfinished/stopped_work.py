@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.history import FAILED, HANDED_OVER, INTERRUPTED, OF_PLAYBOOKS, UNKNOWN, JournalledPlan
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.snapshot import IN_PROGRESS, SnapshotRequest, observe
-from logctl.admin.changes.state_check import ChangeState, standings, state_of
+from logctl.admin.changes.snapshot import IN_PROGRESS, Resource, SnapshotRequest, observe
+from logctl.admin.changes.state_check import ChangeState, about, standings, state_of
 from logctl.admin.changes.team.cluster_plans import plans_in
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.open_work import CLOSED_RUNS
@@ -80,6 +80,22 @@ def abandoned_work(session: Session) -> list[StoppedWork]:
     # Work may have ended between the reading of its entries and of its lease.
     still_open = journal_to_read(session.cluster).open_ids if abandoned else ()
     return [work for work in abandoned if work.work_id in still_open]
+
+
+def changed_by_open_runs(session: Session) -> Iterator[tuple[StoppedWork, set[Resource]]]:
+    """Yield the team's unfinished playbook runs, also running ones, with the resources that each has changed."""
+    journal = journal_to_read(session.cluster)
+    if not journal.open_ids:
+        return
+    records = plans_in(journal, session.cluster.cluster_id)
+    for run in _open_runs(journal, records):
+        changed: set[Resource] = set()
+        for record in records:
+            if _run_of(record) == run.work_id and not (record.undoes or record.undone_whole):
+                plan = record.plan()
+                changed.update(*(about(plan, step) for number, step in enumerate(plan.steps) if number in record.steps))
+        if run.is_incomplete:
+            yield run, changed
 
 
 def _run_of(record: JournalledPlan) -> str:

@@ -153,6 +153,14 @@ def test_a_repeated_run_waits_for_each_lease_of_the_killed_run(shell, bob, addre
     assert not has_quota(address, name)
 
 
+def test_an_export_names_what_an_unfinished_run_has_changed(shell, bob, name):
+    run_id = abandon(shell, bob, shell.write(BACKFILL, PARAMETERS), name, QUOTA_SET)
+    assert re.search(f"playbook run {run_id} .* has changed quota user={name},", bob("state", "export").err)
+    assert run_id not in bob("state", "export", "--kind", "users").err
+    bob("playbook", "rollback", run_id, "-y")
+    assert run_id not in bob("state", "export").err
+
+
 def test_the_api_refuses_its_plan_after_a_colleague_has_ended_the_run(shell, ann, bob, address, name, monkeypatch):
     path = shell.write(BACKFILL, PARAMETERS)
     run_id = abandon(shell, bob, path, name, QUOTA_SET)
