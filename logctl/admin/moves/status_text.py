@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -20,7 +21,9 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
     if item["stuck"]:
         yield f"the reassignment is stuck: {item['stuck']}"
     if item["state"] == "unfinished":
-        resume = "run `logctl audit resume` if the reassignment was interrupted"
+        plan = re.fullmatch(r"plan (\w+)", item["name"])
+        command = f"run `logctl audit resume {plan[1]}`" if plan else "repeat `logctl reassign execute`"
+        resume = f"{command} if the reassignment was interrupted"
         yield f"partition moves not started: {listed(item['waiting'])}; {resume}"
     if item["differing"]:
         differing = listed(item["differing"])

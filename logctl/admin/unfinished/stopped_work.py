@@ -49,6 +49,14 @@ class StoppedWork(NamedTuple):
         """Whether only another machine can resume or undo the plan."""
         return self.record is not None and self.record.is_foreign and not can_take_over(self.record.document)
 
+    @property
+    def needs_password(self) -> bool:
+        """Whether a step that is not done sets a password, which no journal keeps."""
+        if self.record is None:
+            return False
+        steps, done = self.record.document["steps"], self.record.done
+        return any(step["action"] == "user.set" and number not in done for number, step in enumerate(steps))
+
     def __str__(self) -> str:
         return f"{'plan' if self.record else 'playbook run'} {self.work_id} of {self.by}"
 

@@ -70,13 +70,14 @@ def abandoned_cause(work: StoppedWork) -> Cause:
     """Return the cause with the commands that end the work."""
     noun, command, back = ("change", "audit", "undo") if work.record else ("playbook run", "playbook", "rollback")
     actions = {step["action"] for step in work.record.document["steps"]} if work.record else set()
-    remedies = [read_remedy(f"finish the {noun}", [command, "resume", work.work_id])]
+    remedies = [] if work.needs_password else [read_remedy(f"finish the {noun}", [command, "resume", work.work_id])]
     if "compaction.hurry" in actions:
         remedies.insert(0, change_remedy("restore the settings", "compact restore"))
     elif not work.record or any(step.get("undo") for step in work.record.document["steps"]):
         remedies.append(read_remedy(f"undo the {noun}", [command, back, work.work_id]))
     if "throttles.set" in actions and work.leftover and not work.is_incomplete:
         remedies.insert(0, change_remedy("remove the throttle", "reassign throttle clear"))
+    hint = "to finish the change, repeat its command: the journal keeps no password" if work.needs_password else ""
     left = f", and has left {work.leftover}" if work.leftover else ""
     return cause(
         "change-abandoned",
@@ -84,6 +85,6 @@ def abandoned_cause(work: StoppedWork) -> Cause:
         f"change {work.work_id}",
         f"A {noun} of {work.by} is unfinished",
         f"{work.work_id} ({work.title}), begun at {work.at}, is no longer running{left}",
-        hint=f"only the machine of {work.by} can finish or undo this change" if work.is_only_listed else "",
+        hint=f"only the machine of {work.by} can finish or undo this change" if work.is_only_listed else hint,
         remedies=[*remedies, change_remedy("leave the cluster as it is", "audit close", work_id=work.work_id)],
     )

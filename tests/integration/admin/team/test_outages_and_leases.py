@@ -112,6 +112,15 @@ def test_a_repeated_job_waits_for_the_lease_of_the_killed_job(team, address, tmp
             assert "resume" not in operator("reassign", *words).out
 
 
+def test_an_abandoned_move_is_named_by_its_id_and_before_its_throttle(team):
+    ann, bob = team
+    plan_id = abandoned_move(ann, "left", "reassign move left --to 2 --throttle 1MiB -y")
+    assert f"`logctl audit resume {plan_id}`" in bob("reassign", "status", code=6).out
+    [health] = bob.json("cluster", "health", code=None)["clusters"]
+    assert [cause["kind"] for cause in health["causes"]][:2] == ["change-abandoned", "throttle-left"]
+    bob("audit", "resume", plan_id, "-y")
+
+
 def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_later(team, address, data):
     ann, bob = team
     places = f"{JOURNAL_TOPIC}:0", f"{STATE_TOPIC}:0", f"{STATE_TOPIC}:1"

@@ -9,6 +9,7 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.team.cluster_plans import plans_in
 from logctl.admin.changes.team.open_work import closed_by
+from logctl.admin.health.causes.unfinished import abandoned_cause
 from logctl.admin.topics.trim_policy import OpenTrim
 from logctl.admin.unfinished import stopped_work
 
@@ -86,3 +87,10 @@ def test_a_forged_trim_cannot_put_a_retention_into_force(policy, restored):
     trim = OpenTrim("p", {"cleanup.policy": "delete", "retention.ms": "1"}, has_ended=False, is_foreign=True)
     own = trim.own_settings({"cleanup.policy": policy, "retention.ms": "-1"})
     assert (own["cleanup.policy"], own["retention.ms"]) == restored
+
+
+def test_health_offers_no_resume_that_needs_a_password():
+    [record] = plans_in(journal_of(plan(action="user.set", foreign=True)), "here")
+    cause = abandoned_cause(stopped_work.StoppedWork("p", "", "ann", "", INTERRUPTED, record=record))
+    assert [remedy["command"] for remedy in cause["remedies"]] == ["logctl audit close p"]
+    assert "repeat its command" in cause["hint"]
