@@ -14,7 +14,7 @@ from logctl.admin.changes.automatic_rates import is_automatic_setting
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
-from logctl.admin.changes.snapshot import Resource, Snapshot, State
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State
 from logctl.client.admin.configs import HIDDEN, Entity
 from logctl.common.errors import StalePlan
 from logctl.security.secrets import fits_mask
@@ -142,9 +142,9 @@ def _between(seen: State, before: State, after: State, types: Types) -> bool:
     return True
 
 
-def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
+def standings(plan: Plan, snapshot: Snapshot, applied: Collection[Resource] = ()) -> dict[Resource, ChangeState]:
     """Return the state of each change. Raises the error of a resource that could not be read, and StalePlan if a
-    resource has neither its old nor its wanted state."""
+    resource has neither its old nor its wanted state. For `applied` resources, that error names what the plan left."""
     states: dict[Resource, ChangeState] = {}
     moved = []
     for change in plan.changes:
@@ -152,7 +152,8 @@ def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
         seen = state_of(snapshot, change.resource)
         states[change.resource] = standing_of(change, seen, snapshot.types)
         if states[change.resource] is ChangeState.MOVED:
-            moved.append((change, seen))
+            left = change.after if change.resource in applied and BY_STEP not in (change.after or {}) else None
+            moved.append((change._replace(before=left or change.before), seen))
     if moved:
         raise stale(moved, snapshot.types)
     return states

@@ -130,8 +130,12 @@ class UndoPlan(NamedTuple):
         for kind in dict.fromkeys(change.resource.kind for change in there.changes):
             if check := resource_kind(kind).check_undo:
                 check([change for change in there.changes if change.resource.kind == kind], snapshot)
+        done = self.record.done
+        due = {
+            resource for number, step in enumerate(plan.steps) if number not in done for resource in about(plan, step)
+        }
         try:
-            states = standings(there, snapshot)
+            states = standings(there, snapshot, applied=touched - due)
         except StalePlan as error:
             hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
             raise StalePlan(error.message, _saved_hint(plan.steps[number] for number in sent) or hint) from error

@@ -152,11 +152,11 @@ def test_an_undo_that_is_killed_is_itself_finished(world: World, logctl: Any) ->
 def test_another_change_is_not_overwritten_and_both_states_are_reported(world: World, logctl: Any) -> None:
     plan_id = killed(world, logctl, Kill(6, "after"))
     assert logctl("config", "set", "--topic", "old-2", "retention.ms=7", "-y").code == 0
-    for verb in ("resume", "undo"):
+    for verb, earlier in (("resume", "(not there)"), ("undo", "5000")):
         stale = logctl("audit", verb, plan_id, "-y")
         assert stale.code == 9
         assert "topic old-2" in stale.err
-        assert "configs.retention.ms was (not there) and is now 7" in stale.err
+        assert f"configs.retention.ms was {earlier} and is now 7" in stale.err
     assert world.topics() == {**AFTER, "old-2": {"retention.ms": "7"}}, "nothing was touched, not the others either"
     assert logctl("config", "unset", "--topic", "old-2", "retention.ms").code == 0
     assert logctl("audit", "undo", plan_id, "-y").code == 0

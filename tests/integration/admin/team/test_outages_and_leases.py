@@ -121,6 +121,15 @@ def test_an_abandoned_move_is_named_by_its_id_and_before_its_throttle(team):
     bob("audit", "resume", plan_id, "-y")
 
 
+def test_a_refused_undo_names_the_value_that_the_plan_left(team):
+    ann, _ = team
+    ann("topic", "create", "twice")
+    first = ann.json("config", "set", "--topic", "twice", "retention.ms=10d", "-y")["id"]
+    ann("config", "set", "--topic", "twice", "retention.ms=20d", "-y")
+    for operator in team:
+        assert "was 864000000 and is now 1728000000" in operator("audit", "undo", first, "-y", code=9).err
+
+
 def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_later(team, address, data):
     ann, bob = team
     places = f"{JOURNAL_TOPIC}:0", f"{STATE_TOPIC}:0", f"{STATE_TOPIC}:1"
