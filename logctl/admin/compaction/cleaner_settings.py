@@ -29,7 +29,7 @@ from logctl.admin.changes.journal import entry_time
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.team.cluster_plans import LEASE_ADVICE, cluster_plans
-from logctl.admin.changes.team.journals import journal_to_write
+from logctl.admin.changes.team.journals import journal_to_read, journal_to_write
 from logctl.admin.compaction.segment_roll import MarkerWriter
 from logctl.admin.compaction.superseded import KeySearch, find_uncompacted
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
@@ -393,6 +393,11 @@ class RestoreCleaning(NamedTuple):
         triggers = open_triggers(session.cluster)
         refuse_running(triggers, self.topics)
         for topic in self._without_journal(session, triggers):
+            if fault := journal_to_read(session.cluster).fault:
+                raise Declined(
+                    f"the old settings of topic {topic} may be in the shared journal, which cannot be read: {fault}",
+                    "repeat the command when the journal is back, or set the values with `logctl config set`",
+                )
             if self.topics:
                 triggers[topic] = UNKNOWN_TRIGGER
             else:

@@ -14,10 +14,12 @@ from support.team import Operator, share, team_table
 from support.waiting import settles, wait_until
 
 from logctl.admin.sharing.lease import lease_owners
+from logctl.admin.sharing.tables import DocumentTable
 from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
 from logctl.client.consuming.group_member import ask_coordinator, leave_request
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Deadline
+from logctl.client.routing import leaderless
 
 
 class Site:
@@ -131,7 +133,7 @@ def test_overlapping_moves_keep_the_lower_rate_until_the_last_ends(site, fresh):
 
 @only("apache")
 @pytest.mark.parametrize("is_closed", [False, True])
-def test_a_killed_trigger_is_restored_or_closed(site, fresh, is_closed):
+def test_a_killed_trigger_is_restored_or_closed(site, fresh, is_closed, monkeypatch):
     topic, own = fresh("prices"), {"cleanup.policy": "compact", "segment.ms": "86400000"}
     site.operator("topic", "create", topic, *(f"--config={name}={value}" for name, value in own.items()))
     with site.job("compact", "trigger", topic, "--close-segments", "-y"):
@@ -139,6 +141,9 @@ def test_a_killed_trigger_is_restored_or_closed(site, fresh, is_closed):
     plan_id = site.expire_lease()
     assert "logctl compact restore" in site.remedies()
     assert site.operator.json("state", "export", "--topic", topic)["topics"][0]["configs"] == own
+    with monkeypatch.context() as offline:
+        offline.setattr(DocumentTable, "refresh", lambda table, _: leaderless([table.place]))
+        site.operator("compact", "restore", topic, "-y", code=5)
     if is_closed:
         assert "does not remove the temporary settings" in site.operator("audit", "close", plan_id, "-y").err
         del own["segment.ms"]
