@@ -48,4 +48,6 @@ def lint_view(findings: Sequence[LintFinding]) -> View:
         summary += f", {counted(counts['broken-rule'], 'broken rule')}"
     if undecided := {entry["name"] for entry in findings if entry["kind"] == "undecided"}:
         summary += f"; only `logctl state plan` can decide {counted(len(undecided), 'rule')}"
+    if counts["error"] or counts["broken-rule"]:
+        summary = f"error: the check has failed with {summary}"
     return LINT_FINDINGS.view(findings)._replace(lines=lines, footnotes=[summary])
