@@ -170,3 +170,10 @@ def test_a_removed_mark_is_warned_of_and_the_rules_stay(ann, job, address):
     warnings = job("audit", "list", "-b", address).err, job("topic", "create", "unseen").err
     share(ann)
     assert all("sharing is off" in text for text in warnings), warnings
+
+
+def test_the_change_that_repairs_the_journal_publishes_the_earlier_entries(ann, job, address):
+    ann("config", "set", "--topic", "_logctl_journal", "max.message.bytes=20", "-y")
+    assert "cannot be written" in ann("topic", "create", "meanwhile").err
+    ann("config", "unset", "--topic", "_logctl_journal", "max.message.bytes", "-y")
+    assert "create topic meanwhile" in job("audit", "list", "-b", address).out

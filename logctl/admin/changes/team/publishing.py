@@ -93,6 +93,8 @@ class PublishingJournal(Journal):
             with turn.leases:
                 if turn.entries and is_shared(self._cluster):
                     self._publish(turn, is_over=True)
+                if turn.sent and self._next_attempt.timeout_s:  # this work has ended an outage
+                    publish_pending(self._cluster)
         finally:
             super().release(plan_id, lock, whole)
 
