@@ -41,12 +41,9 @@ def close_settled(session: Session, done: Plan, ended_id: str | None) -> None:
 
 
 def supersedes(later: Plan, record: JournalledPlan) -> bool:
-    """Return whether the later plan has removed a move's throttle, or has moved or cancelled one of its partitions."""
-    changed = {change.resource for change in later.changes}
-    moved = {name for kind, name in changed if kind in ("replicas", "move")}
-    return Resource("throttles", record.plan_id) in changed or any(
-        change["kind"] == "replicas" and change["name"] in moved for change in record.document["changes"]
-    )
+    """Return whether the later plan has moved or cancelled one of a move's partitions."""
+    moved = {change.resource.name for change in later.changes if change.resource.kind in ("replicas", "move")}
+    return any(change["kind"] == "replicas" and change["name"] in moved for change in record.document["changes"])
 
 
 class CloseArguments(TypedDict):

@@ -78,6 +78,8 @@ def abandoned_cause(work: StoppedWork) -> Cause:
     if "throttles.set" in actions and work.leftover and not work.is_incomplete:
         remedies.insert(0, change_remedy("remove the throttle", "reassign throttle clear"))
     hint = "to finish the change, repeat its command: the journal keeps no password" if work.needs_password else ""
+    if not work.record:
+        hint = "for a playbook that `logctl playbook list` does not show, add --playbook FILE with your own copy"
     left = f", and has left {work.leftover}" if work.leftover else ""
     return cause(
         "change-abandoned",
