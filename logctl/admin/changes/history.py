@@ -76,6 +76,8 @@ class JournalledPlan:
         self.outcome: str | None = None
         self.error = ""
         self.running = False
+        self.is_closed = False
+        """A shared cluster no longer counts the plan as unfinished work."""
         self.undone_by: str | None = None
         self.undone_whole = False
         self.overrides = _overrides(planned)
@@ -308,6 +310,7 @@ def read_history(journal: Journal) -> History:
             damaged += 1
     for record in records.values():
         record.running = record.outcome is None and journal.is_running(record.plan_id)
+        record.is_closed = record.plan_id in journal.closed_ids
         undone = records.get(record.undoes or "")
         if undone and record.outcome == DONE and (not record.is_foreign or undone.accepts_foreign(record.cluster_id)):
             undone.undone_by = record.plan_id

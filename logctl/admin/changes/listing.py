@@ -33,6 +33,7 @@ class ListedPlan(TypedDict):
         "change), running, undone or partly undone",
     ]
     by: Annotated[str, "user@host that made the change"]
+    closed: Annotated[bool, "whether a shared cluster no longer counts the change as unfinished work"]
     login: Annotated[str | None, "the author's SASL user, on a shared cluster"]
     command: str
     title: str
@@ -83,6 +84,11 @@ class OfJournal(TypedDict):
     shared_error: Annotated[str | None, "why the changes of other operators may be missing; otherwise null"]
 
 
+def _state_text(plan: Mapping[str, Any]) -> str:
+    is_given_up = plan.get("closed") and plan["state"] in ("interrupted", "unknown")
+    return f"{plan['state']} (closed)" if is_given_up else str(plan["state"])
+
+
 def author_text(plan: Mapping[str, Any]) -> str:
     """Return the author, with the login that tells the users of one container or runner apart."""
     return f"{plan['by']} as {plan['login']}" if plan.get("login") else str(plan["by"])
@@ -105,7 +111,7 @@ LISTED = Listing(
     (
         plain("ID", "name"),
         plain("WHEN", "at"),
-        plain("STATE", "state"),
+        Column("STATE", _state_text, value=lambda plan: plan["state"]),
         Column("BY", author_text, spare=DETAIL),
         Column("WHERE", lambda plan: plan["context"] or plan["bootstrap"], spare=USEFUL),
         plain("WHAT", "title", prose=True),
@@ -127,6 +133,7 @@ def listed(record: JournalledPlan) -> ListedPlan:
         "at": record.at,
         "state": record.state,
         "by": record.by,
+        "closed": record.is_closed,
         "login": record.login,
         "command": record.command,
         "title": record.title,

@@ -24,5 +24,5 @@ def plans_in(journal: Journal, cluster_id: str | None, *, whole: bool = False) -
         record
         for record in read_history(journal).records
         if record.cluster_id == cluster_id
-        and (whole or record.running or record.outcome == DONE or record.plan_id not in journal.closed_ids)
+        and (whole or record.running or record.outcome == DONE or not record.is_closed)
     ]

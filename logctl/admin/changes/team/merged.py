@@ -42,7 +42,8 @@ class MergedJournal(Journal):
         local = list(super().entries())
         self.skipped = shared.count(None)
         if not self.fault:
-            self.closed_ids = frozenset(entry["id"] for entry in local if entry and "serial" in entry) - self.open_ids
+            known = (entry["id"] for entry in (*local, *shared) if entry and "serial" in entry)
+            self.closed_ids = frozenset(known) - self.open_ids
         self._damaged = local.count(None)
         self._entries = merged(filter(None, local), filter(None, shared))
         self._running = self._leased(cluster)

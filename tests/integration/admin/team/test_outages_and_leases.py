@@ -74,6 +74,7 @@ def test_closed_work_that_is_resumed_is_unfinished_again(team, address):
     ann, bob = team
     plan_id = abandoned(ann, "again")
     bob("audit", "close", plan_id, "-y")
+    assert "interrupted (closed)" in bob("audit", "list", "-b", address).out
     assert plan_id not in bob("cluster", "health").out
     with pytest.raises(crashing.Crash):
         crashing.Operator(ann.home, address).run(f"audit resume {plan_id} -y", crash_after=2)
@@ -128,6 +129,19 @@ def test_a_refused_undo_names_the_value_that_the_plan_left(team):
     ann("config", "set", "--topic", "twice", "retention.ms=20d", "-y")
     for operator in team:
         assert "was 864000000 and is now 1728000000" in operator("audit", "undo", first, "-y", code=9).err
+
+
+def test_clearing_its_throttle_does_not_give_up_a_half_done_move(team, address):
+    ann, bob = team
+    ann("topic", "create", "half", "--replica-assignment", "1")
+    doomed, line = crashing.Operator(ann.home, address), "reassign move half --throttle 1GiB -y --to"
+    assert doomed.run(f"{line} 2").code == 0
+    with pytest.raises(crashing.Crash):
+        doomed.run(f"{line} 1", crash_after=doomed.writes.index("AlterPartitionReassignments"))
+    bob("reassign", "throttle", "clear", "-y")
+    assert f"audit resume {doomed.plan_id}" in bob("cluster", "health", code=None).out
+    bob("audit", "resume", doomed.plan_id, "-y")
+    assert open_work(address) == []
 
 
 def test_a_change_goes_on_while_the_journal_is_offline_and_its_entries_arrive_later(team, address, data):
