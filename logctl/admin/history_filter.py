@@ -87,7 +87,7 @@ def _ran_within(record: JournalledPlan, period_ms: range) -> bool:
 def _authors(record: JournalledPlan) -> Iterator[str]:
     """Yield the names of the users who began or resumed the plan: with the host, without it, and before sudo."""
     if record.login:
-        yield record.login
+        yield from (record.login, f"{record.by} as {record.login}")
     for author in (record.by, *record.resumed_by):
         login, _, caller = author.removesuffix(")").partition(" (sudo of ")
         yield from (author, login, login.rpartition("@")[0], caller or login)

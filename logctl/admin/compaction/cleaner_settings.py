@@ -396,7 +396,7 @@ class RestoreCleaning(NamedTuple):
             if fault := journal_to_read(session.cluster).fault:
                 raise Declined(
                     f"the old settings of topic {topic} may be in the shared journal, which cannot be read: {fault}",
-                    "repeat the command when the journal is back, or set the values with `logctl config set`",
+                    "repeat the command when you can read the journal, or set the values with `logctl config set`",
                 )
             if self.topics:
                 triggers[topic] = UNKNOWN_TRIGGER
