@@ -32,7 +32,7 @@ ROUNDS = 7
 COMMANDS = {
     "topic create t{0}": GOAL_S,
     "config set --topic orders retention.ms={0}0d -y": GOAL_S,
-    "compact trigger prices -y": GOAL_S,
+    "state apply state-{0}.yaml -y": GOAL_S,  # like a move, this reads the unfinished work
     "topic list": None,
     "audit list --topic prices": None,
 }
@@ -54,7 +54,7 @@ def duration_s(line: str, address: str, scratch: Path) -> float:
     environment = os.environ | Operator(address, Path(tempfile.mkdtemp(dir=scratch))).env
     began_s = time.monotonic()
     command = [sys.executable, "-m", "logctl", *line.split(), "-b", address]
-    subprocess.run(command, env=environment, check=True, capture_output=True)
+    subprocess.run(command, env=environment, cwd=scratch, check=True, capture_output=True)
     return time.monotonic() - began_s
 
 
@@ -69,8 +69,11 @@ def main() -> None:
         plain, shared = (Operator(node.address, scratch / f"home-{n}") for n, node in enumerate(nodes))
         share(shared)
         for operator in (plain, shared):
-            operator("topic", "create", "prices", "--config", "cleanup.policy=compact")
+            operator("topic", "create", "prices")
             operator("topic", "create", "orders")
+        for number in range(1, ROUNDS + 1):
+            topic = {"name": f"s{number}", "partitions": 1, "replication_factor": 1}
+            (scratch / f"state-{number}.yaml").write_text(json.dumps({"owner": "shop", "topics": [topic]}))
         add_history(shared, options.changes)
         for line, goal_s in COMMANDS.items():
             pairs = [[duration_s(line.format(n + 1), node.address, scratch) for node in nodes] for n in range(ROUNDS)]
