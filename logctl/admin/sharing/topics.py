@@ -26,6 +26,7 @@ RULES: Final = (RULES_TOPIC, 0)
 SHARING_MARK: Final = "sharing"
 """The document in DECLARATIONS which shows that the topics are this cluster's own, and no copy."""
 LEASE_PREFIX: Final = "logctl-change-"
+LEASE_S: Final = 15.0
 PATIENCE_S: Final = 3.0
 """How long a command waits for these topics, which lie in the cluster that it may be repairing."""
 _FRESH_S: Final = 10.0

@@ -6,10 +6,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from logctl.admin.changes.journal import Journal, owner_name
-from logctl.admin.changes.team.publishing import LEASE_S
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.lease import lease_owners
-from logctl.admin.sharing.topics import LEASE_PREFIX, PATIENCE_S
+from logctl.admin.sharing.topics import LEASE_PREFIX, LEASE_S, PATIENCE_S
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import Cancelled
 
@@ -37,5 +35,7 @@ def wait_for_leases(session: Session, work_ids: Sequence[str], other_groups: Seq
 
 
 def _is_held_elsewhere(session: Session, groups: Sequence[str]) -> bool:
+    from logctl.admin.sharing.lease import lease_owners
+
     owners = lease_owners(session.cluster, groups, Deadline(PATIENCE_S))
     return bool(set(owners.values()) - {None, owner_name(Journal().folder)})

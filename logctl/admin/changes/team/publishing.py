@@ -22,7 +22,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.lease import leased
 from logctl.admin.sharing.mark import is_shared
 from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIENCE_S
+from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, LEASE_S, OPEN_WORK, PATIENCE_S
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -31,7 +31,6 @@ from logctl.common.private_folders import make_private_folder
 
 Entry = Mapping[str, Any]
 
-LEASE_S: Final = 15.0
 _OPENED: Final = " opened"
 _RETRY_S: Final = 20.0
 _FOLLOWED_AT_ONCE: Final = ("outcome", "verified", "remains", "lost", "ended", "playbook-ended")
