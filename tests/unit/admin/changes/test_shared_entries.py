@@ -22,7 +22,7 @@ DONE = {"event": "ended", "outcome": "done"}
 def history(local=(), shared=()):
     entries = [*local, *(admitted(entry, "ours") for entry in shared)]
     assert None not in entries
-    return read_history(SimpleNamespace(entries=lambda: entries, is_running=lambda _: False))
+    return read_history(SimpleNamespace(entries=lambda: entries, is_running=lambda _: False, closed_ids=()))
 
 
 def published(event):

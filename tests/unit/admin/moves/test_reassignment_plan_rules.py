@@ -305,7 +305,7 @@ def test_only_the_last_plan_is_continued_and_only_on_an_unchanged_cluster(monkey
     records = [Mock(state=state, is_foreign=False, document=operation.plan(snapshot()).document()) for state in states]
     fix_results(monkeypatch, continuation, reassignments_of=records, observe=now)
     assert bool(operation.interrupted(offline_session())) == continues
-    records[-1].is_foreign = True
+    records[-1].is_foreign, records[-1].running = True, False
     assert operation.interrupted(offline_session()) is None
 
 
