@@ -10,6 +10,7 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
+from logctl.admin.sharing.topics import JOURNAL_TOPIC
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.streams_ownership import CHANGELOG
@@ -91,5 +92,5 @@ def _harms(plan: Plan) -> Iterator[tuple[str, str]]:
             if resource.name == METADATA_TOPIC:
                 if any(name.startswith(("retention.", _POLICY)) for name in after.get("configs") or {}):
                     yield resource.name, "once its records expire or are compacted, {loss}"
-            elif new not in (old, "compact"):
+            elif new not in (old, "compact") and resource.name != JOURNAL_TOPIC:
                 yield resource.name, f"the service needs {_POLICY}=compact to start; once records expire, {{loss}}"

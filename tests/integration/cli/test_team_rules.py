@@ -177,3 +177,11 @@ def test_the_change_that_repairs_the_journal_publishes_the_earlier_entries(ann, 
     assert "cannot be written" in ann("topic", "create", "meanwhile").err
     ann("config", "unset", "--topic", "_logctl_journal", "max.message.bytes", "-y")
     assert "create topic meanwhile" in job("audit", "list", "-b", address).out
+
+
+def test_the_journal_is_not_asked_to_be_compacted(ann):
+    for policy in ("compact", "delete"):
+        assert (
+            "service needs"
+            not in ann("config", "set", "--topic", "_logctl_journal", f"cleanup.policy={policy}", "-y").err
+        )
