@@ -1,4 +1,4 @@
-"""One run of a playbook on a cluster at a time, whoever runs it: the cluster itself keeps the owner."""
+"""Allows one playbook run on a cluster at a time, across machines, through a lease in the cluster."""
 
 from __future__ import annotations
 
