@@ -39,6 +39,8 @@ class NodeStart(NamedTuple):
     """The folder of a temporary node."""
     apache_layout: ApacheLayout | None = None
     """In the place of `settings`, where Apache Kafka runs all nodes of its own layout."""
+    module: str = "logctl.engine"
+    """What Python runs for a bundled node."""
 
     @property
     def node(self) -> LocalNode:

@@ -336,7 +336,7 @@ def _error_entry(error: LogctlError) -> dict[str, Any]:
 
 def entry_time() -> str:
     """Return the current time in the format of journal entries."""
-    return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return datetime.fromtimestamp(time.time(), UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def _encoded(number: int, width: int) -> str:

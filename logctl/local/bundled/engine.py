@@ -51,7 +51,14 @@ def starting(
         for start in starts:
             log_file = local_nodes.log_file_of(start.log_dir)
             processes.append(
-                start_detached(start.settings, log_file, log_format, scratch=start.scratch, parent_pipe=parent_pipe)
+                start_detached(
+                    start.settings,
+                    log_file,
+                    log_format,
+                    scratch=start.scratch,
+                    parent_pipe=parent_pipe,
+                    module=start.module,
+                )
             )
         yield wait
     except BaseException as failure:

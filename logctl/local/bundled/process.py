@@ -44,6 +44,7 @@ def start_detached(
     *,
     scratch: Scratch | None = None,
     parent_pipe: int | None = None,
+    module: str = "logctl.engine",
 ) -> Detached:
     """Start a node with these settings; its log is appended to the file `log_file`.
 
@@ -53,7 +54,7 @@ def start_detached(
     """
     reading, writing = os.pipe()
     settings, to_settings = os.pipe()
-    command = [sys.executable, "-P", "-m", "logctl.engine", f"--announce={writing}", f"--log-format={log_format}"]
+    command = [sys.executable, "-P", "-m", module, f"--announce={writing}", f"--log-format={log_format}"]
     command += [f"--node-log={log_file}", *([f"--scratch={scratch.mark}:{scratch.path}"] if scratch else [])]
     command += [f"--settings={settings}", *(["--parent-pipe=0"] if parent_pipe is not None else [])]
     try:
