@@ -23,6 +23,8 @@ from logctl.common.ports import distinct_ports
 from logctl.local import known_folders, local_nodes
 
 NODES: Final = 3
+PAST_S: Final = 930
+"""A little more than the charts show at first."""
 READY: Final = "ready"
 FEATURES: Final = "features"
 COMPLETE: Final = "complete"
@@ -45,7 +47,7 @@ class DemoCluster:
 
     incidents: Mapping[str, str] = INCIDENTS
 
-    def __init__(self) -> None:
+    def __init__(self, past_s: int) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None
         self.sentence = f"starting {NODES} nodes in {self.folder}"
@@ -55,7 +57,7 @@ class DemoCluster:
         self.notices = {view: text.format(address=f"127.0.0.1:{ports[0]}") for view, text in _NEEDS_JVM.items()}
         self._ready, self._complete = threading.Event(), threading.Event()
         self._failure = ""
-        command = [sys.executable, "-P", "-m", "logctl.sandbox.demo.process", str(self.folder), *ports]
+        command = [sys.executable, "-P", "-m", "logctl.sandbox.demo.process", str(self.folder), str(past_s), *ports]
         with open(self.folder / "demo.log", "wb") as log:
             self._process = subprocess.Popen(
                 command,
@@ -150,12 +152,12 @@ def stop_nodes(folder: Path) -> None:
 
 
 @contextmanager
-def demo_cluster() -> Iterator[DemoCluster]:
-    """The cluster, with this process's XDG folders in its folder."""
+def demo_cluster(past_s: int = PAST_S) -> Iterator[DemoCluster]:
+    """The cluster, with this process's XDG folders in its folder. `past_s`: the length of the past that is played."""
     before = dict(os.environ)
     cluster = None
     try:
-        cluster = DemoCluster()
+        cluster = DemoCluster(past_s)
         environment = _environment(cluster.folder)
         for name in os.environ.keys() - environment.keys():
             del os.environ[name]

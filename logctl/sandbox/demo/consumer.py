@@ -6,6 +6,7 @@ import math
 import random
 import threading
 import time
+from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import Final, NamedTuple
 
@@ -30,15 +31,18 @@ _FAILING_JOBS: Final = 0.05
 
 
 class DemoGroup(NamedTuple):
-    """`rate`: records a second that a member processes at most. `is_batch_job`: the member leaves at the end of the
-    topic. `is_strict`: the member cannot process a poison record, and stays at that offset."""
+    """`rate`: records a second that a member processes at most. `is_strict`: the member cannot process a poison
+    record, and stays at that offset."""
 
     name: str
     topics: tuple[str, ...]
     members: int = 1
     rate: float = math.inf
-    is_batch_job: bool = False
     is_strict: bool = False
+
+    @property
+    def client_ids(self) -> list[str]:
+        return [f"{self.name}-{number}" for number in range(1, self.members + 1)]
 
 
 class DemoConsumer:
@@ -55,21 +59,48 @@ class DemoConsumer:
         self._processed_s = time.monotonic()
         self._stopped = threading.Event()
 
-    def run(self, stopped: threading.Event) -> None:
-        """Until `stopped` is set, or a batch job is done. Raises LogctlError."""
-        self._stopped = stopped
+    def join(self) -> None:
         self._consumer.partitions(Deadline(_TIMEOUT_S))
         self._consumer.assign([], {}, Deadline(_TIMEOUT_S))
+        self._member.join(Deadline(_TIMEOUT_S))
+
+    def heartbeat(self) -> None:
+        self._member.heartbeat(Deadline(_TIMEOUT_S))
+
+    def leave(self) -> None:
+        self._drop(set(self._processed))
+        self._member.leave(Deadline(_TIMEOUT_S))
+
+    def process(self, records: float, ends: Mapping[TopicPartition, int]) -> None:
+        """Process and commit at most so many records before `ends`."""
+        self._member.poll(_TIMEOUT_S)
+        self._processed_s = time.monotonic()
+        before = dict(self._processed)
+        for partition, offset in before.items():
+            limit = self._poison.get(partition, ends.get(partition, offset))
+            self._processed[partition] = min(limit, offset + records / len(before))
+        if self._processed != before:
+            offsets = {partition: int(offset) for partition, offset in self._processed.items()}
+            self._member.commit(offsets, Deadline(_TIMEOUT_S))
+
+    def run(self, stopped: threading.Event) -> None:
+        """Consume from the committed offsets until `stopped` is set. A member that has joined already keeps its
+        partitions. Raises LogctlError."""
+        self._stopped = stopped
         self._consumer.on_turn = self._turn
         try:
-            self._member.join(Deadline(_TIMEOUT_S))
+            if self._member.metadata.member_id:
+                self._drop(self._member.assignment)
+                self._take(self._member.assignment, Deadline(_TIMEOUT_S))
+            else:
+                self.join()
             for event in self._consumer.read():
                 if isinstance(event, Delivered) and self._group.is_strict:
                     for offset in (record.offset for record in event.records if POISON_HEADER in record.headers):
                         self._poison.setdefault((event.topic, event.partition), offset)
         finally:
             with suppress(LogctlError):
-                self._member.leave(Deadline(_TIMEOUT_S))
+                self.leave()
 
     def _take(self, partitions: set[TopicPartition], deadline: Deadline) -> None:
         seen = group_states(self._cluster, (self._group.name,), deadline)
@@ -90,17 +121,10 @@ class DemoConsumer:
         elapsed_s = time.monotonic() - self._processed_s
         if elapsed_s < _COMMIT_EVERY_S or not self._processed:
             return
-        self._processed_s += elapsed_s
-        before = dict(self._processed)
-        for partition, offset in before.items():
-            limit = self._poison.get(partition, self._consumer.done.get(partition, offset))
-            self._processed[partition] = min(limit, offset + self._group.rate * elapsed_s / len(before))
-        if self._processed != before:
-            offsets = {partition: int(offset) for partition, offset in self._processed.items()}
-            self._member.commit(offsets, Deadline(_TIMEOUT_S))
-        if self._stopped.is_set() or (self._group.is_batch_job and self._processed == before and any(before.values())):
+        self.process(self._group.rate * elapsed_s, self._consumer.done)
+        if self._stopped.is_set():
             self._consumer.waits_for_partitions = False
-            self._drop(set(before))
+            self._drop(set(self._processed))
 
 
 def work_off(cluster: Cluster, group: str, topic: str, stopped: threading.Event) -> None:

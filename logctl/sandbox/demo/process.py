@@ -1,4 +1,4 @@
-"""Runs the cluster of `logctl dash --demo`: `python -m logctl.sandbox.demo.process FOLDER PORT...`.
+"""Runs the cluster of `logctl dash --demo`: `python -m logctl.sandbox.demo.process FOLDER PAST_S PORT...`.
 
 What is being done is written to stdout, a sentence a line, then 'ready'. Each line of stdin names an incident to
 stage, or is 'features', which adds the parts of `features.py`. These write 'view NAME REASON' for views that are
@@ -14,11 +14,12 @@ import signal
 import sys
 import threading
 from collections.abc import Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Final
 
+from logctl.client.deadline import now_ms
 from logctl.common.errors import LogctlError
 from logctl.common.node_description import LocalNode
 from logctl.common.ports import free_port
@@ -27,6 +28,7 @@ from logctl.local.lifecycle import bring_up, parent_pipe
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartChoice
 from logctl.local.start_plan import NodeStart
+from logctl.sandbox.demo.clock import CLOCK_VARIABLE, DemoClock
 from logctl.sandbox.demo.cluster import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
 from logctl.tier.names import URL_SETTING
 
@@ -42,6 +44,7 @@ _SETTINGS: Final = {
     "offsets.topic.num.partitions": "3",
     "group.consumer.min.heartbeat.interval.ms": "2000",
     "group.consumer.heartbeat.interval.ms": "2000",
+    "group.consumer.assignment.interval.ms": "0",  # the clock of the past stands still during a rebalance
     "log.retention.check.interval.ms": "10000",
     "transaction.state.log.num.partitions": "3",
     "share.coordinator.state.topic.num.partitions": "3",
@@ -53,19 +56,23 @@ _REMOVE_FOLDER: Final = "import shutil, sys; shutil.rmtree(sys.argv[1], ignore_e
 _output_lock: Final = threading.Lock()
 
 
-def main(folder: Path, ports: Sequence[int]) -> None:
+def main(folder: Path, past_s: int, ports: Sequence[int]) -> None:
     """Run it until stdin ends."""
     os.nice(_NICENESS)
     stopped, incidents = threading.Event(), SimpleQueue[str | None]()
     signal.signal(signal.SIGTERM, lambda number, frame: incidents.put(None))
     threading.Thread(target=_read_incidents, args=(incidents, stopped), daemon=True).start()
     try:
-        with parent_pipe(detach=False) as reading:
+        with parent_pipe(detach=False) as reading, ExitStack() as connections:
             assert reading is not None
+            os.environ[CLOCK_VARIABLE] = str(folder / "clock")
+            clock = DemoClock(folder / "clock")
+            clock.set(now_ms() - past_s * 1000)
             (store := folder / "store").mkdir()
             starts = start_nodes(folder / "nodes", ports, reading, {URL_SETTING: store.absolute().as_uri()})
             if not stopped.is_set():
-                _work(folder, starts, reading, incidents, stopped)
+                workload = _start_workload(starts, clock, connections, stopped)
+                _work(folder, starts, workload, reading, incidents, stopped)
     except LogctlError as error:
         report(error.message)
         raise
@@ -102,6 +109,7 @@ def start_nodes(folder: Path, ports: Sequence[int], reading: int, more: Mapping[
     start_options.save(folder, options)  # for `node start`
     known_folders.remember(folder)
     starts = format_new_cluster(folder, layout, StartChoice(options))
+    starts = [start._replace(module="logctl.sandbox.demo.node") for start in starts]
     bring_up(starts, "text", _START_TIMEOUT_S, reading, Reporter())
     return starts
 
@@ -112,8 +120,28 @@ def _workload_of(starts: Sequence[NodeStart], stopped: threading.Event) -> DemoW
     return DemoWorkload([address for start in starts for address in start.node.addresses], stopped)
 
 
+def _start_workload(
+    starts: Sequence[NodeStart], clock: DemoClock, connections: ExitStack, stopped: threading.Event
+) -> DemoWorkload:
+    """Create the topics, play the past, and return the running workload."""
+    from logctl.sandbox.demo.past import DemoPast
+
+    workload = _workload_of(starts, stopped)
+    report("creating the demo's topics")
+    with clock.dating_changes():
+        workload.prepare()
+    report("writing the records of the demo's past")
+    DemoPast(workload, clock, connections).play(report, stopped)
+    return workload
+
+
 def _work(
-    folder: Path, starts: Sequence[NodeStart], reading: int, requests: SimpleQueue[str | None], stopped: threading.Event
+    folder: Path,
+    starts: Sequence[NodeStart],
+    workload: DemoWorkload,
+    reading: int,
+    requests: SimpleQueue[str | None],
+    stopped: threading.Event,
 ) -> None:
     from logctl.sandbox.demo.features import DemoCommands, DemoFeatures
 
@@ -129,10 +157,6 @@ def _work(
         finally:
             report(COMPLETE)
 
-    workload = _workload_of(starts, stopped)
-    report("creating the demo's topics and sample records")
-    workload.prepare()
-    workload.start()
     report(READY)
     with closing(DemoCommands(folder, workload.bootstrap, reading)) as commands:
         for request in iter(requests.get, None):
@@ -163,6 +187,6 @@ def report(sentence: str) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), [int(port) for port in sys.argv[2:]])
+    main(Path(sys.argv[1]), int(sys.argv[2]), [int(port) for port in sys.argv[3:]])
     # Threads may still wait for nodes that are gone, and may have written to the folder again: exec ends them.
     os.execv(sys.executable, [sys.executable, "-I", "-S", "-c", _REMOVE_FOLDER, sys.argv[1]])

@@ -7,7 +7,7 @@ import random
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.records.text import LineFormat, Parsed
+from logctl.wire.records import NewRecord
 
 POISON_HEADER: Final = ("schema-version", b"0")
 """Marks the payment that the group `fraud` cannot parse."""
@@ -19,6 +19,7 @@ _PRODUCTS: Final = {
 _CITIES: Final = (("Lisbon", "PT"), ("Köln", "DE"), ("Lyon", "FR"), ("Austin", "US"), ("東京", "JP"), ("Leeds", "GB"))
 _PAGES: Final = ("/", "/search", "/cart", "/checkout", *(f"/products/{sku}" for sku in _PRODUCTS))
 _CUSTOMERS: Final = 400
+_to_json: Final = json.JSONEncoder(ensure_ascii=False).encode
 
 Event = tuple[str, Mapping[str, Any]]
 """The key and the value of a record."""
@@ -102,22 +103,24 @@ class DemoTopic(NamedTuple):
     event: Callable[[int], Event]
     settings: Mapping[str, str]
 
-    def parsed(self, number: int, timestamp_ms: int) -> Parsed:
+    def record(self, number: int, timestamp_ms: int) -> NewRecord:
         key, value = self.event(number)
         headers = (("content-type", b"application/json"), ("trace-id", random.randbytes(8).hex().encode()))
-        form = LineFormat(key=key.encode(), headers=headers, timestamp=timestamp_ms)
-        return form.whole(json.dumps(value, ensure_ascii=False).encode())
+        return NewRecord(key.encode(), _to_json(value).encode(), headers, timestamp_ms)
 
 
 _BOUNDED: Final = {"segment.bytes": "4MiB", "retention.bytes": "16MiB"}
 """A demo that is left running must not fill the disk."""
-PAYMENTS: Final = DemoTopic("payments", 3, 3, 12, 120, _payment, {"retention.ms": "30d", **_BOUNDED})
+_COMPACTED: Final = {"cleanup.policy": "compact", "segment.ms": "5m", "min.compaction.lag.ms": "20m"}
+"""The charts need the timestamps of the recent records."""
+CLICKS: Final = DemoTopic("clicks", 6, 3, 24, 0, _click, {"retention.ms": "6h", **_BOUNDED})
+PAYMENTS: Final = DemoTopic("payments", 3, 3, 12, 0, _payment, {"retention.ms": "30d", **_BOUNDED})
 ARCHIVE: Final = DemoTopic("archive", 1, 2, 0, 1200, _invoice, {"retention.ms": "-1"})
 TOPICS: Final = (
-    DemoTopic("orders", 3, 3, 20, 500, _order, {"retention.ms": "7d", **_BOUNDED}),
+    DemoTopic("orders", 3, 3, 12, 0, _order, {"retention.ms": "7d", **_BOUNDED}),
     PAYMENTS,
-    DemoTopic("clicks", 6, 3, 45, 1000, _click, {"retention.ms": "6h", **_BOUNDED}),
-    DemoTopic("inventory", 3, 3, 4, 400, _stock, {"cleanup.policy": "compact", "segment.ms": "30s"}),
+    CLICKS,
+    DemoTopic("inventory", 3, 3, 4, 0, _stock, _COMPACTED),
     ARCHIVE,
 )
 LEDGER: Final = DemoTopic("ledger", 2, 3, 2, 100, _posting, _BOUNDED)
@@ -155,8 +158,7 @@ SCHEMAS: Final = (
 """Topics whose values have a schema, each with a file name for the schema's format, and the schema's versions."""
 
 
-def poison_payment(timestamp_ms: int) -> Parsed:
+def poison_payment(timestamp_ms: int) -> NewRecord:
     """A payment from an outdated client, with a decimal comma and without a currency."""
     value = {"order": 99_041, "amount": "49,90", "currency": None, "card": "4242 42** **** 0341"}
-    form = LineFormat(key=b"order-99041", headers=(POISON_HEADER,), timestamp=timestamp_ms)
-    return form.whole(json.dumps(value).encode())
+    return NewRecord(b"order-99041", _to_json(value).encode(), (POISON_HEADER,), timestamp_ms)

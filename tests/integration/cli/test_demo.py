@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 from contextlib import contextmanager
+from datetime import datetime
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -19,6 +20,8 @@ from support.dashboard import dashboard
 from support.waiting import wait_until
 
 from logctl.admin.catalogue.read_registry import find_read
+from logctl.admin.changes.history import read_history
+from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
@@ -28,7 +31,7 @@ from logctl.sandbox.demo.features import DemoFeatures
 PROGRAM = """
 import sys
 from logctl.sandbox.demo.cluster import demo_cluster
-with demo_cluster() as cluster:
+with demo_cluster(past_s=0) as cluster:
     cluster.add_features()
     cluster.wait()
     print(cluster.folder, flush=True)
@@ -37,7 +40,7 @@ with demo_cluster() as cluster:
 WHOLE_DEMO = """
 import json, sys
 from logctl.sandbox.demo.cluster import demo_cluster
-with demo_cluster() as cluster:
+with demo_cluster(past_s=0) as cluster:
     cluster.add_features()
     cluster.wait_for_features()
     print(json.dumps([str(cluster.folder), cluster.addresses, cluster.notices]), flush=True)
@@ -58,7 +61,7 @@ ROWS = {
 @pytest.mark.smoke
 def test_the_demo_starts_healthy_and_has_its_own_folders():
     before = dict(os.environ)
-    with demo_cluster() as cluster:
+    with demo_cluster(past_s=0) as cluster:
         cluster.wait()
         assert os.environ["XDG_STATE_HOME"].startswith(str(cluster.folder))
         assert logctl(cluster, "cluster health").code == 0
@@ -83,9 +86,31 @@ def remedies_of(cluster, name):
     return remedies
 
 
+def history_of(cluster, group):
+    return logctl(cluster, f"group history {group} --since 30m --step 10s -o json").json
+
+
+def test_the_past_has_its_incidents_and_leaves_no_alarm():
+    with demo_cluster() as cluster:
+        cluster.wait()
+        assert logctl(cluster, "cluster health").code == 0
+        billing, analytics, shipping = (history_of(cluster, name) for name in ("billing", "analytics", "shipping"))
+        *_, quota, undo = read_history(Journal()).records
+
+    lags = {point["time_ms"] / 1000: point["lag"] for point in billing["points"] if point["lag"] is not None}
+    set_s, undone_s = (datetime.fromisoformat(change.at).timestamp() for change in (quota, undo))
+    assert len(lags) >= 90
+    assert undo.undoes == quota.plan_id
+    assert max(lag for at_s, lag in lags.items() if at_s < set_s) < 200 < 2000 < max(lags.values())
+    assert max(lags, key=lags.get) == pytest.approx(undone_s, abs=20)
+    assert [event for event in billing["events"] if event["kind"] == "rebalanced"] == billing["events"][:1]
+    assert max(point["lag"] or 0 for point in analytics["points"]) > 400
+    assert {event["kind"] for event in shipping["events"]} == {"rebalanced", "stopped", "resumed"}
+
+
 def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
     monkeypatch.setattr("logctl.admin.groups.lag.verdict.PATIENCE_S", 4.0)
-    with demo_cluster() as cluster, open_session(ClusterTarget(cluster.addresses), 30) as session:
+    with demo_cluster(past_s=0) as cluster, open_session(ClusterTarget(cluster.addresses), 30) as session:
         watch = find_read("cluster health").poller({})
         cluster.stage("group")
         cluster.wait()
@@ -181,5 +206,8 @@ def test_a_demo_that_does_not_start_reports_the_reason(wait, monkeypatch):
         taken.listen()
         port = taken.getsockname()[1]
         monkeypatch.setattr("logctl.sandbox.demo.cluster.distinct_ports", lambda: lambda wanted: port)
-        with demo_cluster() as cluster, pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"):
+        with (
+            demo_cluster(past_s=0) as cluster,
+            pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"),
+        ):
             wait(cluster)
