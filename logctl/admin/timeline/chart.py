@@ -1,7 +1,7 @@
 """Draws lines over time as rows of characters with roles, which a front end colours.
 
 A chart has a round scale from zero, a time axis in UTC, shaded gaps, marks and a cursor. Its two lines differ in their
-characters, so it can be read without colour, and in ASCII.
+characters, so it can be read without colour, and in ASCII. The dashboard has less room, and draws with dots.
 
 No library does this for both front ends: textual-plot draws only inside Textual, textual-plotext needs an outdated
 plotext, and plotille has neither round scales nor ASCII.
@@ -10,12 +10,14 @@ plotext, and plotille has neither round scales nor ASCII.
 from __future__ import annotations
 
 import math
+import re
 import time
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, Literal, NamedTuple
 
+from logctl.admin.timeline.dots import DOT_COLUMNS, DOT_ROWS, dot_cells
 from logctl.admin.timeline.period import round_step_ms
 
 Role = Literal["text", "title", "axis", "gap", "mark", "cursor", "lag", "writes", "reads"]
@@ -23,6 +25,8 @@ Row = list[tuple[str, Role]]
 
 MARGIN: Final = 7
 """The columns of the scale, left of the lines."""
+_LOW_ROWS: Final = 7
+_TICK_ROWS_MAX: Final = 5
 _DAY_MS: Final = 86_400_000
 _STROKES: Final = ("─│╭╮╰╯", "━┃┏┓┗┛")
 _ASCII: Final = str.maketrans("─│╭╮╰╯━┃┏┓┗┛┤└┬░┊", "-|..''******+++/:")
@@ -44,12 +48,12 @@ class TimeChart(NamedTuple):
     lines: Sequence[Line]
     marks: Sequence[tuple[int, str]] = ()
     cursor_ms: int | None = None
+    unit: str = ""
 
     def rows(self, width: int, height: int, *, is_ascii: bool = False) -> list[Row]:
         """Draw the chart in at most `height` rows, of which the title and the time axis take three."""
         columns = max(2, width - MARGIN)
-        highest = max((value or 0 for line in self.lines for value in line.values), default=0)
-        tick, ticks, tick_rows = round_scale(highest, max(1, height - 4))
+        tick, ticks, tick_rows = round_scale(self._highest, max(1, height - 4))
         traces = [self._by_column(line.values, columns) for line in self.lines]
         background: Row = [
             ("░", "gap") if all(value is None for value in values) else (" ", "text")
@@ -67,10 +71,36 @@ class TimeChart(NamedTuple):
                 line.role,
             )
             heading += [(f"   {strokes[0] * 2} {line.name}", line.role)] if len(self.lines) > 1 else []
-        for level, row in enumerate(grid):
-            label = "│" if level % tick_rows else f"{short_number(level // tick_rows * tick)} ┤"
-            row.insert(0, (label.rjust(MARGIN), "axis"))
-        return [_joined(row, is_ascii) for row in (heading, *reversed(grid), *self._time_axis(columns))]
+        rows = heading, *self._with_scale(grid, tick, tick_rows), *self._time_axis(columns)
+        return [_joined(row, is_ascii) for row in rows]
+
+    def dotted_rows(self, width: int, height: int) -> list[Row]:
+        """Draw the chart without its title in `height` rows, from two values for each column. The second line is
+        dashed. A low chart has its times within the axis."""
+        columns = max(2, width - MARGIN)
+        axis = self._time_axis(columns, is_inline=height < _LOW_ROWS)
+        grid: list[Row] = [[(" ", "text")] * columns for _ in range(height - len(axis))]
+        tick, tick_rows = open_scale(self._highest, len(grid) - 1)
+        known = {x // DOT_COLUMNS for line in self.lines for x, value in enumerate(line.values) if value is not None}
+        grid[0] = [cell if column in known else ("░", "gap") for column, cell in enumerate(grid[0])]
+        if self.cursor_ms is not None:
+            for row in grid:
+                row[self.column_of(self.cursor_ms, columns)] = "│", "cursor"
+        for number, line in enumerate(self.lines):
+            levels = [None if v is None else 1 + round(v / tick * tick_rows * DOT_ROWS) for v in line.values]
+            for (level, column), dots in dot_cells(levels, is_dashed=number > 0).items():
+                grid[level][column] = dots, line.role
+        return [_joined(row, is_ascii=False) for row in (*self._with_scale(grid, tick, tick_rows), *axis)]
+
+    @property
+    def _highest(self) -> float:
+        return max((value or 0 for line in self.lines for value in line.values), default=0)
+
+    def _with_scale(self, grid: list[Row], tick: float, tick_rows: int) -> Iterator[Row]:
+        """Yield the rows from the top down, each behind its part of the scale."""
+        for level in reversed(range(len(grid))):
+            label = f"{short_number(level // tick_rows * tick)}{self.unit if level else ''} ┤"
+            yield [(("│" if level % tick_rows else label).rjust(MARGIN), "axis"), *grid[level]]
 
     def column_of(self, at_ms: int, columns: int) -> int:
         """Return which of the columns right of the margin shows a time."""
@@ -91,9 +121,9 @@ class TimeChart(NamedTuple):
                 trace.append(left + (right - left) * (column - places[start - 1]) / (places[start] - places[start - 1]))
         return trace
 
-    def _time_axis(self, columns: int) -> tuple[Row, Row]:
+    def _time_axis(self, columns: int, *, is_inline: bool = False) -> list[Row]:
         first_ms, last_ms = self.times_ms[0], self.times_ms[-1]
-        step_ms = round_step_ms((last_ms - first_ms) * 11 / columns)
+        step_ms = round_step_ms((last_ms - first_ms) * (9 if is_inline else 11) / columns)
         axis: Row = [("─", "axis")] * columns
         labels = ""
         for at_ms in range(first_ms + -first_ms % step_ms, last_ms + 1, step_ms):
@@ -104,7 +134,13 @@ class TimeChart(NamedTuple):
                 labels = labels.ljust(start) + label
         for at_ms, letter in self.marks:
             axis[self.column_of(at_ms, columns)] = letter, "mark"
-        return [("└".rjust(MARGIN), "axis"), *axis], [(labels, "axis")]
+        axis[:0] = [(character, "axis") for character in "└".rjust(MARGIN)]
+        if not is_inline:
+            return [axis, [(labels, "axis")]]
+        for word in re.finditer(r"\S+", labels):
+            if all(role == "axis" for _, role in axis[word.start() : word.end()]):
+                axis[word.start() : word.end()] = [(character, "axis") for character in word[0]]
+        return [axis]
 
 
 def round_scale(highest: float, rows: int) -> tuple[float, int, int]:
@@ -115,6 +151,16 @@ def round_scale(highest: float, rows: int) -> tuple[float, int, int]:
     counts = ((tick, math.ceil(highest / tick)) for tick in ticks)
     scales = [(tick, count, rows // count) for tick, count in counts if count <= max(1, rows // 2)]
     return max(scales, key=lambda scale: scale[2] / scale[0])
+
+
+def open_scale(highest: float, rows: int) -> tuple[float, int]:
+    """Return the value and the rows of a tick, for a round scale that may end between two ticks. The dots of the top
+    row reach half a row above its label."""
+    highest = max(highest, 0.02) if highest else 1
+    power = 10.0 ** math.floor(math.log10(highest))
+    ticks = [power * factor for factor in (0.2, 0.5, 1, 2, 3, 5, 10) if highest < 1 or power * factor >= 1]
+    scales = [(tick, min(rows, _TICK_ROWS_MAX, int((rows + 0.5) * tick / highest))) for tick in ticks]
+    return max((scale for scale in scales if scale[1] >= min(2, rows)), key=lambda scale: scale[1] / scale[0])
 
 
 def short_number(value: float) -> str:

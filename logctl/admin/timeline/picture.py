@@ -13,7 +13,7 @@ from logctl.admin.timeline.points import OffsetHistory
 from logctl.admin.timeline.words import EXPLANATIONS, EventKind
 from logctl.admin.wording import counted
 
-_MARKS: Final[dict[EventKind, str]] = {"rebalanced": "B", "resumed": "R", "stopped": "S", "rewound": "W"}
+MARKS: Final[dict[EventKind, str]] = {"rebalanced": "B", "resumed": "R", "stopped": "S", "rewound": "W"}
 """In one column, a later kind hides an earlier kind."""
 _EVENTS_SHOWN: Final = 12
 
@@ -22,7 +22,7 @@ def charts_of(history: OffsetHistory) -> list[TimeChart]:
     """Return the chart of the lag, if an earlier lag is known, and the chart of the rates."""
     points = history.points
     times_ms = [point.at_ms for point in points]
-    marks = [(event.at_ms, mark) for kind, mark in _MARKS.items() for event in history.events if event.kind == kind]
+    marks = [(event.at_ms, mark) for kind, mark in MARKS.items() for event in history.events if event.kind == kind]
     writes = Line("writes", "writes", [point.produce_rate for point in points])
     reads = Line("reads", "reads", [point.commit_rate for point in points])
     if any(rate is not None for rate in reads.values):
@@ -60,7 +60,7 @@ def picture(subject: str, history: OffsetHistory, width: int, height: int, is_as
     shown = sorted(history.events, key=lambda event: (event.kind != "rebalanced", event.at_ms))[-_EVENTS_SHOWN:]
     for event in sorted(shown):
         line, *rest = wrapped(f"{_clock(history, event.at_ms)}  {event.kind:<10}  {event.detail}")
-        rows.append([(f"{_MARKS[event.kind]} ", "mark"), (line, "text")])
+        rows.append([(f"{MARKS[event.kind]} ", "mark"), (line, "text")])
         rows += ([(line, "text")] for line in rest)
     if hidden := len(history.events) - len(shown):
         rows.append([(f"  and {hidden:,} more; -o wide lists all events", "axis")])
