@@ -20,6 +20,7 @@ from textual.message import Message
 
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError, UsageError
+from logctl.tui.charts.keys import with_chart_actions
 from logctl.tui.command_line import complete_command, run_command
 from logctl.tui.control.actions import Action
 from logctl.tui.control.global_actions import ACTIONS
@@ -30,6 +31,7 @@ from logctl.tui.control.performing import perform, press
 from logctl.tui.data.collect import Collector, Item, PolledSource, Reading
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
+from logctl.tui.data.time_window import TimeWindow
 from logctl.tui.terminal.typed_keys import KeyFollowed, TypedEvent, TypedKeys
 from logctl.tui.themes import chosen_theme
 from logctl.tui.view import Page, ResourceView, view_class
@@ -53,7 +55,7 @@ _STYLE_SHEETS: Final = ("theme.tcss", "dialogs/dialogs.tcss", "records/records.t
 _RESTING_S: Final = 0.15
 """The sources of the detail pane are read once the cursor has rested for this long."""
 _BACKGROUND_INTERVAL_S: Final = 15.0
-"""Of the sources of the overview's graphs while another view is shown."""
+"""Of the sources of the overview's charts while another view is shown."""
 
 
 class ReadingDelivered(Message):
@@ -117,6 +119,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._status = StatusLine(self.refresh_frame)
         self._prompt = Prompt(partial(complete_command, self))
         self._more_sources: Sequence[PolledSource] = ()
+        self._detail_names: set[str] = set()
         self._menu: MenuScreen | None = None
         self._refresh_wanted = False
         self._layout_key: object = None
@@ -190,15 +193,22 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.navigation.back()
 
     def escape(self) -> None:
-        """Clear the filter, then the marks; without either, return to the view before."""
+        """Clear the charts' cursor, then the filter, then the marks; without these, return to the view before."""
         table = self.table
-        if self.filter_text:
+        if self.view.has_charts and self.store.window.cursor_s is not None:
+            self.show_window(TimeWindow(self.store.window.span_s))
+        elif self.filter_text:
             self._filter("")
         elif table is not None and table.marks:
             table.unmark()
             self.refresh_frame()
         else:
             self.back()
+
+    def show_window(self, window: TimeWindow) -> None:
+        """Give all charts another span or cursor."""
+        self.store.window = window
+        self.refresh_frame()
 
     def leave(self) -> None:
         """Return to the view before; from the first one, quit."""
@@ -232,7 +242,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         view = self.view
         if view is self._entered:
             return  # two views were opened before the first was shown
-        self._entered = view
+        self._entered, self._detail_names = view, set()
         self._unread = {source.name for source in view.sources()}
         body = view.body() or ItemTable(id="table")
         with self.batch_update():
@@ -328,6 +338,9 @@ class DashboardApp(App[None], inherit_bindings=False):
         switches = (("faults only", self.faults_only), ("all columns", self.wide))
         modes = [*([f"/{self.filter_text}"] if self.filter_text else ()), *(name for name, on in switches if on)]
         self.frame.show(self.view, self.table, modes)
+        if (names := {source.name for source in self._detail_sources()}) != self._detail_names:
+            self._detail_names = names
+            self.set_timer(_RESTING_S, partial(self._cursor_rests, names))
         self.collector.visible = [item["name"] for table in self._tables for item in table.window]
         if self._status.notice is None:
             self._status.show_targets(hint_targets(self, self.size.width - 2))
@@ -337,12 +350,11 @@ class DashboardApp(App[None], inherit_bindings=False):
         label = label._replace(modes=(*label.modes, *filter(None, [self.sub_title])), waiting_text=self.waits_for)
         self._top.show([header_line(label, self.store, (*self.view.sources(), HEALTH)[0], self.size.width)])
 
-    def on_item_table_moved(self, message: ItemTable.Moved) -> None:
+    def on_item_table_moved(self) -> None:
         self.refresh_frame()
-        self.set_timer(_RESTING_S, partial(self._cursor_rests, message.name))
 
-    def _cursor_rests(self, name: str | None) -> None:
-        if self._is_shown and (self.current_row or {}).get("name") == name:
+    def _cursor_rests(self, detail_names: set[str]) -> None:
+        if self._is_shown and detail_names == self._detail_names:
             self._watch()
 
     def on_item_table_opened(self) -> None:
@@ -355,7 +367,8 @@ class DashboardApp(App[None], inherit_bindings=False):
     # -- keys and commands ---------------------------------------------------------------------------------------------
 
     def _view_actions(self) -> Sequence[Action]:
-        return self.view.actions_for(self.current_row)
+        own = self.view.actions_for(self.current_row)
+        return with_chart_actions(own, self.store, hint=not self.view.framed) if self.view.has_charts else own
 
     def actions(self) -> list[Action]:
         """What can be done here: the view's actions, then those of every view. A key runs the first that has it."""
@@ -411,11 +424,15 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._watch()
 
     def _watch(self) -> None:
-        """Read what the header, the view, its detail pane and the completion need. Graphs that were shown go on."""
-        graphs = [source for source in (PRODUCE_RATE, LAG) if self.store.reading(source.name).value is not None]
-        background = [source._replace(interval_s=_BACKGROUND_INTERVAL_S) for source in graphs]
-        detail = self.view.detail_sources(self.current_row) if self.current_row and self.frame.shows_detail else ()
-        self.collector.watch([*background, HEALTH, *self._more_sources, *detail, *self.view.sources()])
+        """Read what the header, the view, its detail pane and the completion need. Charts that were shown go on."""
+        charted = [source for source in (PRODUCE_RATE, LAG) if self.store.reading(source.name).value is not None]
+        background = [source._replace(interval_s=_BACKGROUND_INTERVAL_S) for source in charted]
+        self.collector.watch([*background, HEALTH, *self._more_sources, *self._detail_sources(), *self.view.sources()])
+
+    def _detail_sources(self) -> Sequence[PolledSource]:
+        """Return nothing before the first rows are shown, so that the past does not delay them."""
+        is_shown = self.frame.shows_detail or not self.view.framed
+        return self.view.detail_sources(self.current_row) if self.current_row and is_shown else ()
 
     def on_prompt_changed(self, message: Prompt.Changed) -> None:
         self._filter(message.text)

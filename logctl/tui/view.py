@@ -11,6 +11,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.views import VIEWS
@@ -25,11 +26,20 @@ if TYPE_CHECKING:
 _FIELD_CELLS = 36
 
 
+class PaneTable(NamedTuple):
+    """A small table in the detail pane, the most important row first. `total`: of all rows, if more exist."""
+
+    columns: Sequence[TableColumn]
+    items: Sequence[Item]
+    total: int = 0
+
+
 class Detail(NamedTuple):
     """The content of the pane that follows the cursor. Lines that do not fit are cut."""
 
     title: str
     lines: Sequence[Line]
+    tables: Sequence[PaneTable] = ()
 
 
 class Page(NamedTuple):
@@ -56,6 +66,7 @@ class ResourceView:
     """Whether it shows what is on this machine, so that its shell command names no cluster."""
     framed: ClassVar[bool] = True
     """False where the body draws frames of its own."""
+    has_charts: ClassVar[bool] = False
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         """Raises UsageError for an argument that is missing or means nothing."""
@@ -113,8 +124,12 @@ class ResourceView:
         fields = [(column.title.lower(), [(column.text(item), column.style(item))]) for column in columns]
         return Detail(name.text(item), field_lines(fields, width))
 
+    def charts(self, item: Item) -> ChartSet:
+        """The charts for the item under the cursor, in a view that `has_charts`."""
+        return ChartSet()
+
     def detail_sources(self, item: Item) -> Sequence[PolledSource]:
-        """What is read for the detail pane while the cursor rests on the item."""
+        """What is read for the detail pane and the charts while the cursor rests on the item."""
         return ()
 
     def summary(self) -> Sequence[Line]:

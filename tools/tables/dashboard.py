@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from logctl.tui.charts.keys import CHART_ACTIONS
 from logctl.tui.control import global_actions
 from logctl.tui.control.actions import Action
 from logctl.tui.recordings import replay
@@ -32,6 +33,10 @@ def view_keys() -> str:
         if action.key
     ]
     return _table(("View", "Key", "Action"), rows)
+
+
+def chart_keys() -> str:
+    return _key_table(CHART_ACTIONS)
 
 
 def replay_keys() -> str:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from logctl.admin.listings.units import UNKNOWN
 from logctl.tui.control.actions import NOTHING, ONE, Action, Dashboard
 from logctl.tui.data.collect import Item
+from logctl.tui.panes.layout import pane_table_lines
 from logctl.tui.views import TABS
 
 if TYPE_CHECKING:
@@ -138,7 +139,10 @@ def _details(dashboard: Dashboard, items: Sequence[Item]) -> None:
         return UNKNOWN if value is None else str(value)
 
     detail = dashboard.view.detail(items[0], _DETAIL_CELLS)
-    pane = [] if detail is None else [*("".join(text for text, _ in line).rstrip() for line in detail.lines), ""]
+    drawn = [] if detail is None else [*detail.lines, ()]
+    for table in detail.tables if detail else ():
+        drawn += [*pane_table_lines(table, _DETAIL_CELLS), ()] if table.items else []
+    pane = ["".join(text for text, _ in line).rstrip() for line in drawn]
     dashboard.show(str(items[0]["name"]), [*pane, *lines(dict(dashboard.view.details(items[0])))])
 
 

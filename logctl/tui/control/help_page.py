@@ -22,15 +22,15 @@ EVERYWHERE: Final = (
     (":", "open the command prompt"), ("/", "filter rows, e.g. lag>100"),
     ("j k", "next row, previous row"), ("g G", "first row, last row"),
     ("space", "mark the table row"), ("V", "mark or unmark all rows"),
-    ("d", "show all fields of the row"), ("v", "show or hide detail pane"),
-    ("< >", "previous, next sort column"), ("o", "reverse the sort order"),
+    ("d", "all fields of the row"), ("v", "show or hide detail pane"),
+    ("< >", "sort by another column"), ("o", "reverse the sort order"),
     ("z", "show only unhealthy rows"), ("i", "internal topics, groups"),
     ("c", "copy the row's name"), ("C", "copy as a logctl command"),
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
     ("w", "show extra columns"), ("Y", "names as a tree or a list"), ("esc", "go back"),
     ("q", "previous view, else quit"), ("Q", "quit the dashboard"),
 )  # fmt: skip
-_KEY_CELLS: Final = 11
+_KEY_CELLS: Final = 12
 _SCROLL: Final = {"j": 1, "down": 1, "k": -1, "up": -1, "pagedown": 10, "space": 10, "pageup": -10}
 
 

@@ -9,7 +9,8 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
-from logctl.tui.data.trends import TRENDS, Trend
+from logctl.tui.data.time_window import TimeWindow
+from logctl.tui.data.trends import FIGURES, Figure, Trend
 
 _OVERDUE_INTERVALS: Final = 3
 _FADING: Final = 0.95
@@ -24,27 +25,32 @@ class ReadingStore:
         self.now_s = now_s
         self.pace = 1.0
         """The collector's factor of all intervals; infinite where a late reading is no fault."""
+        self.window = TimeWindow()
         self.is_paused = False
         self.is_read_only = False
         self.advice: Callable[[str], str] = str
         """Names the shown cluster in the commands that a text advises."""
         self.notices: Mapping[str, str] = {}
         """By a view's name: the demo's reason why the view is empty, in place of the view's own notice."""
-        self._trends = {name: Trend(name) for name in TRENDS}
+        self._trends = {figure: Trend(figure) for figure in FIGURES}
         self._readings: dict[str, Reading] = {}
         self._slowest_s: dict[str, float] = {}
         """By source; it fades with each read. Reads that reuse the lag of groups are much quicker than the others."""
         self._by_name: dict[str, Mapping[str, Item]] = {}
         """Items by source and name: a table that is sorted by a figure looks up one for each row."""
 
+    @property
+    def is_replay(self) -> bool:
+        return self.pace == math.inf
+
     def put(self, reading: Reading) -> None:
         """Take the place of the source's last reading."""
         before = self.reading(reading.source)
-        if reading.value is None and reading.error is not None and self.pace != math.inf:
+        if reading.value is None and reading.error is not None and not self.is_replay:
             # A new worker does not have the last value.
             reading = before._replace(error=reading.error, cause=reading.cause)
         for trend in self._trends.values():
-            if trend.source == reading.source:
+            if trend.figure.source == reading.source:
                 trend.add(reading, self.now_s())
         self._readings[reading.source] = reading
         if reading.error is None:
@@ -87,12 +93,12 @@ class ReadingStore:
         """Whether the last read failed, or the next is overdue."""
         return self.reading(source.name).error is not None or self.is_overdue(source)
 
-    def trend(self, name: str) -> Trend:
-        return self._trends[name]
+    def trend(self, figure: Figure) -> Trend:
+        return self._trends[figure]
 
     def clear(self) -> None:
         """Forget everything: another cluster is shown."""
         self._readings.clear()
         self._by_name.clear()
         self._slowest_s.clear()
-        self._trends = {name: Trend(name) for name in TRENDS}
+        self._trends = {figure: Trend(figure) for figure in FIGURES}

@@ -1,110 +1,99 @@
-"""The recent past of a figure, for graphs and sparklines: of the whole cluster, and of each topic or group."""
+"""The figures that the dashboard has read in the last minutes. They continue the past that the cluster has given."""
 
 from __future__ import annotations
 
+import math
+from array import array
+from bisect import bisect_right
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from logctl.tui.data.collect import Reading
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.series import Series
 
 SPAN_S: Final = 900.0
-_ITEM_SAMPLES: Final = 60
-_GAP_S: Final = 60.0
-"""A sample stands for the time since the previous sample, but for no more than this."""
-
-BYTES_IN: Final = "bytes in"
-BYTES_OUT: Final = "bytes out"
-TRENDS: Final[Mapping[str, tuple[str, str]]] = {
-    "produce rate": ("produce rate", "records_per_s"),
-    "lag": ("lag", "total_lag"),
-    BYTES_IN: ("health", "bytes_in_per_s"),
-    BYTES_OUT: ("health", "bytes_out_per_s"),
-}
-"""Trend -> its source and field. A trend with the name of its source is of the items, whose sum is the cluster's
-figure. Another trend is of a fact."""
-TREND_SOURCES: Final = frozenset(source for source, _ in TRENDS.values())
+TOTAL: Final = ""
+"""The name of the sum of all items but the cluster's own."""
+_GAP_S: Final = 90.0
+"""The figures are unknown between two reads that lie further apart."""
+_FADING: Final = 0.85
 
 
-class TrendSample(NamedTuple):
-    """`value`: None where the read failed."""
+class Figure(NamedTuple):
+    """A field of a source's items, or of the rows in one of its facts."""
 
-    at_s: float
-    value: float | None
+    source: str
+    field: str
+    fact: str = ""
+
+
+TOPIC_WRITES: Final = Figure("produce rate", "records_per_s")
+GROUP_LAG: Final = Figure("lag", "total_lag")
+GROUP_WRITES: Final = Figure("lag", "produce_rate")
+GROUP_READS: Final = Figure("lag", "commit_rate")
+FIGURES: Final = (TOPIC_WRITES, GROUP_LAG, GROUP_WRITES, GROUP_READS)
+TREND_SOURCES: Final = frozenset(figure.source for figure in FIGURES)
 
 
 class Trend:
-    def __init__(self, name: str) -> None:
-        self.source, self._field = TRENDS[name]
-        self.has_values = False
-        self._is_of_items = name == self.source
-        self._samples: deque[TrendSample] = deque()
-        self._of_items: dict[str, deque[float]] = {}
+    """Keeps a value only when it differs from the item's value before, so that idle items take little memory."""
+
+    def __init__(self, figure: Figure) -> None:
+        self.figure = figure
+        self.weights: Mapping[str, float] = {}
+        """A fading sum of each item's values. Rows that are ranked by it do not swap with every read."""
+        self.is_full = False
+        """Whether the reads cover the whole span."""
+        self._times_s: deque[float] = deque()
+        self._newest: Mapping[str, float] = {}
+        self._changes: dict[str, tuple[array[float], array[float]]] = {}
 
     def add(self, reading: Reading, now_s: float) -> None:
-        if reading.error is not None or (reading.value and reading.value.errors and not reading.value.items):
-            self._append(TrendSample(reading.failed_s or now_s, None))
-        elif reading.value is not None and reading.read_s is not None and not self._is_of_items:
-            self._append(TrendSample(reading.read_s, reading.value.facts.get(self._field)))
-        elif reading.value is not None and reading.read_s is not None:
-            if reading.value.facts.get(self._field, 0) is None:
-                return  # a rate needs two reads
-            values = {item["name"]: item[self._field] or 0 for item in reading.value.items}
-            self._append(TrendSample(reading.read_s, sum(values.values())))
-            self._add_items(values)
+        if reading.error is not None:
+            self._append(reading.failed_s or now_s, {})
+        elif reading.value and reading.read_s is not None and reading.value.facts.get(self.figure.field, 0) is not None:
+            self._append(reading.read_s, self._values(reading.value))  # the first read of a rate has no figure
 
-    def _append(self, sample: TrendSample) -> None:
-        samples = self._samples
-        if samples and sample.at_s < samples[-1].at_s:  # a replay went back
-            samples.clear()
-        if not samples or sample.at_s - samples[-1].at_s > _GAP_S:
-            self._of_items.clear()
-        samples.append(sample)
-        self.has_values = self.has_values or sample.value is not None
-        while samples[0].at_s < sample.at_s - SPAN_S - _GAP_S:
-            samples.popleft()
+    def newest(self, name: str = TOTAL) -> float | None:
+        return self._newest.get(name)
 
-    def _add_items(self, values: Mapping[str, float]) -> None:
-        """Items that have been 0 throughout take no memory."""
-        before = self._of_items
-        self._of_items = {}
-        for name, value in values.items():
-            if value or any(before.get(name, ())):
-                self._of_items[name] = before.get(name) or deque(maxlen=_ITEM_SAMPLES)
-                self._of_items[name].append(value)
+    def series(self, name: str = TOTAL) -> Series:
+        """Return an item's values from its first known value on."""
+        if name not in self._changes:
+            return Series()
+        changed_s, changes = self._changes[name]
+        times_s = [at_s for at_s in self._times_s if at_s >= changed_s[0]]
+        values = (changes[bisect_right(changed_s, at_s) - 1] for at_s in times_s)
+        return Series(times_s, [None if math.isnan(value) else value for value in values])
 
-    def of_item(self, name: str) -> Sequence[float]:
-        return list(self._of_items.get(name, ()))
-
-    @property
-    def newest(self) -> float | None:
-        return self._samples[-1].value if self._samples else None
-
-    def age_s(self, now_s: float) -> float:
-        """The time since the first sample."""
-        return now_s - self._samples[0].at_s if self._samples else 0.0
-
-    def columns(self, end_s: float, span_s: float, count: int) -> list[float | None]:
-        """The figure at `count` even times up to `end_s`; None where it is not known."""
-        values: list[float | None] = []
-        samples = list(self._samples)
-        index = 0
-        for column in range(1, count + 1):
-            at_s = end_s - span_s * (1 - column / count)
-            while index < len(samples) and samples[index].at_s < at_s:
-                index += 1
-            values.append(_value_at(samples, index, at_s))
+    def _values(self, found: ReadItems) -> dict[str, float]:
+        _, field, fact = self.figure
+        rows = (found.facts.get(fact) or ()) if fact else found.items
+        values = {row["name"]: value for row in rows if (value := row.get(field)) is not None}
+        if values or not found.errors:
+            values[TOTAL] = sum(value for name, value in values.items() if not name.startswith("__"))
         return values
 
-    @property
-    def newest_s(self) -> float | None:
-        return self._samples[-1].at_s if self._samples else None
-
-
-def _value_at(samples: Sequence[TrendSample], index: int, at_s: float) -> float | None:
-    """`index`: of the first sample from `at_s` on. The time between a failed read and its neighbours is unknown."""
-    if index == len(samples) or samples[index].at_s == at_s:
-        return samples[index].value if index < len(samples) else None
-    if index == 0 or samples[index - 1].value is None or samples[index].at_s - samples[index - 1].at_s > _GAP_S:
-        return None
-    return samples[index].value
+    def _append(self, at_s: float, values: Mapping[str, float]) -> None:
+        if self._times_s and at_s < self._times_s[-1]:  # a replay went back
+            self._times_s, self._newest, self._changes, self.weights = deque(), {}, {}, {}
+        elif self._newest and at_s - self._times_s[-1] > _GAP_S:
+            self._append(self._times_s[-1] + _GAP_S / 2, {})
+        oldest_s, before = at_s - SPAN_S - _GAP_S, self._newest
+        self._times_s.append(at_s)
+        while self._times_s[0] < oldest_s:
+            self._times_s.popleft()
+        self.is_full = at_s - self._times_s[0] >= SPAN_S
+        for name in [*(name for name, value in values.items() if before.get(name) != value), *before.keys() - values]:
+            changed_s, changes = self._changes.get(name) or self._changes.setdefault(name, (array("d"), array("d")))
+            changed_s.append(at_s)
+            changes.append(values.get(name, math.nan))
+            while len(changed_s) > 1 and changed_s[1] < oldest_s:
+                del changed_s[0], changes[0]
+        for name in self._changes.keys() - values:
+            if self._changes[name][0][-1] < oldest_s:
+                del self._changes[name]
+        self._newest = values
+        if values and self.figure is TOPIC_WRITES:
+            self.weights = {name: value + _FADING * self.weights.get(name, 0) for name, value in values.items()}

@@ -14,13 +14,13 @@ from logctl.tui.data.sources import HEALTH, LAG
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.menu.subject import SelectedSubject
 from logctl.tui.screens.acls import ACLS
-from logctl.tui.screens.groups import lag_state
 from logctl.tui.screens.quotas import QUOTAS, limits_of
 from logctl.tui.screens.readers import ReadersView
 from logctl.tui.screens.topic_acls import TopicAclsView
 from logctl.tui.screens.topic_page import faults_text, records_text, summary_source, topic_faults
 from logctl.tui.screens.users import USERS
 from logctl.tui.widgets.columns import NOT_READ
+from logctl.tui.widgets.verdicts import lag_state
 
 _READERS_SHOWN: Final = 6
 _READER_CELLS: Final = 18

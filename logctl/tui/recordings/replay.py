@@ -158,8 +158,8 @@ ACTIONS: Final = (
     Action("replay.far-on", "Forward 5 min", _step(_LONG_STEP_S), "}", hint=False),
     Action("replay.faster", "Faster", _replay(lambda app: app.player.change_speed(1)), "+"),
     Action("replay.slower", "Slower", _replay(lambda app: app.player.change_speed(-1)), "-"),
-    Action("replay.tenth-back", "Dashboard replay: back 10%", _share(lambda share: share - 0.1), "(", hint=False),
-    Action("replay.tenth-on", "Dashboard replay: skip 10%", _share(lambda share: share + 0.1), ")", hint=False),
+    Action("replay.tenth-back", "Back 10%", _share(lambda share: share - 0.1), "(", hint=False),
+    Action("replay.tenth-on", "Forward 10%", _share(lambda share: share + 0.1), ")", hint=False),
     Action("replay.start", "Go to start of recording", _share(lambda share: 0.0), "0", hint=False),
     Action("replay.end", "Go to end of recording", _share(lambda share: 1.0), "$", hint=False),
 )

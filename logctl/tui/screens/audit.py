@@ -68,12 +68,15 @@ def _resume(dashboard: Dashboard, items: Sequence[Item]) -> None:
     resume(cast("DashboardApp", dashboard), items[0]["name"], items[0]["cluster_id"])
 
 
+UNDO: Final = Action("audit.undo", "Undo", _undo, "u", ONE, ("audit", "undo"))
+
+
 class AuditView(ResourceView):
     name = "audit"
     title = "Changes"
     actions = (
         Action("audit.show", "Show the plan's steps", _show, "enter", ONE),
-        Action("audit.undo", "Undo", _undo, "u", ONE, ("audit", "undo")),
+        UNDO,
         Action("audit.resume", "Resume", _resume, "U", ONE, ("audit", "resume")),
     )
 

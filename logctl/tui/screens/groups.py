@@ -5,70 +5,30 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag.listing import SUMMARY, catch_up_text, time_lag_text
-from logctl.admin.groups.lag.words import state_of
+from logctl.admin.groups.lag.listing import SUMMARY
 from logctl.admin.groups.listing import LISTED
-from logctl.admin.groups.share_listing import FIGURE_COLUMNS, figure_texts
-from logctl.admin.listings.columns import Column, count, plain
-from logctl.admin.listings.units import rate_count_text
+from logctl.admin.groups.share_listing import FIGURE_COLUMNS
+from logctl.admin.listings.columns import Column
 from logctl.admin.wording import counted
 from logctl.common.errors import UsageError
+from logctl.tui.charts.drawing import ChartSet
+from logctl.tui.charts.pasts import group_charts
+from logctl.tui.charts.sparklines import lag_trend_column
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import LAG, kept, read_rows
+from logctl.tui.data.past import group_past, lag_pasts
+from logctl.tui.data.sources import CHANGES, LAG, kept, read_rows
+from logctl.tui.panes.group import lag_shares, lag_tables
 from logctl.tui.view import Detail, Page, ResourceView
-from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, STRONG, WARNING, TableColumn, figure, listed
-from logctl.tui.widgets.figure_columns import bar_column, trend_column
-from logctl.tui.widgets.graph import AXIS_CELLS, graph_lines
-from logctl.tui.widgets.styled import Line, table_lines, wrapped
+from logctl.tui.widgets.columns import ALERT, ESSENTIAL, MUTED, TableColumn, figure, listed
+from logctl.tui.widgets.styled import wrapped
+from logctl.tui.widgets.verdicts import behind_style, lag_state, verdict_lines, verdict_style
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
-VERDICT_STYLES: Final[Mapping[str | None, str]] = {
-    "stopped": ALERT, "stalled": ALERT, "rewinding": WARNING, "warning": WARNING, "ok": GOOD, None: MUTED,
-}  # fmt: skip
-
 TARGETS: Final = ("to_earliest", "to_latest", "to_datetime", "shift_by")
 """Where a group is reset to most often; the form begins with these."""
-
-
-def verdict_style(item: Item) -> str:
-    """Of the verdict on a group or a partition."""
-    return VERDICT_STYLES[item["verdict"]]
-
-
-def behind_style(item: Item) -> str:
-    """Of the lag of a group or a partition that does not keep up."""
-    style = verdict_style(item)
-    return style if style in (ALERT, WARNING) else ""
-
-
-def lag_state(item: Item) -> str | None:
-    """The verdict on a group or a partition in the words of an operator."""
-    word = state_of(item)
-    if word == "warning":  # of an earlier recording
-        return "falling behind" if (item["produce_rate"] or 0) > (item["commit_rate"] or 0) else word
-    return "keeping up" if word == "ok" else word and word.replace("-", " ")
-
-
-def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[Line]:
-    """The whole reason of the verdict on a group or a partition, the rates, and the remedy."""
-    state = (lag_state(item) or "lag not assessed yet").capitalize()
-    lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
-    catch_up = catch_up_text(item)
-    figures = {
-        **figure_texts(item),
-        "in repartition topics": item.get("repartition_lag") and f"{item['repartition_lag']:,}",
-        "oldest unread": item["time_lag_ms"]
-        and ("at least " if item.get("time_lag_is_minimum") else "") + time_lag_text(item),
-        "reads": item["commit_rate"] is not None and rate_count_text(item["commit_rate"]),
-        "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
-        "catches up": catch_up not in (None, "-") and str(catch_up),
-    }
-    spans = [span for label, text in figures.items() if text for span in ((f"{label} ", MUTED), (f"{text}   ", ""))]
-    remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []
-    return [*lines, *(wrapped(spans, width) if spans else ()), *remedy]
 
 
 def group_pages(group: str) -> Sequence[Page]:
@@ -110,9 +70,6 @@ def _read(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 _REASON_CELLS: Final = 30
-_LAG_BAR_CELLS: Final = 20
-_GRAPH_FROM_CELLS: Final = 100
-_GRAPH_LINES: Final = 6
 
 GROUPS: Final = PolledSource("groups", 3.0, _read)
 
@@ -121,25 +78,11 @@ def _reset(items: Sequence[Item]) -> Mapping[str, Any]:
     return {"groups": [item["name"] for item in items], "all_topics": True, **dict.fromkeys(TARGETS)}
 
 
-def _partition_columns(partitions: Sequence[Item]) -> list[TableColumn]:
-    largest = max(1, *(partition["lag"] or 0 for partition in partitions))
-    return [
-        listed(Column("PARTITION", lambda row: f"{row['topic']}:{row['partition']}")),
-        listed(count("COMMITTED", "committed")),
-        listed(count("LAG", "lag"), behind_style),
-        *(listed(column._replace(spare=2)) for column in FIGURE_COLUMNS[:2] if any(map(figure_texts, partitions))),
-        bar_column(
-            "", lambda row: (row["lag"] or 0) / largest, lambda row: "", _LAG_BAR_CELLS, 0, verdict_style, spare=1
-        ),
-        listed(Column("VERDICT", lag_state), verdict_style),
-        listed(plain("CLIENT", "client_id", spare=2)),
-    ]
-
-
 class GroupsView(ResourceView):
     name = "groups"
     title = "Groups"
     sorted_by = ("LAG", True)
+    has_charts = True
     actions = (
         opens("groups.lag", "Partitions", "lag", "enter"),
         STUCK_RECORD,
@@ -193,7 +136,7 @@ class GroupsView(ResourceView):
             listed(of_group["STATE"]._replace(spare=7)),
             lag("MEMBERS", 3),
             lag("LAG", 0, behind_style),
-            trend_column(self.store.trend(LAG.name), self._verdict_style, spare=4),
+            lag_trend_column(self.store, self._verdict_style, spare=4),
             lag("TIME-LAG", 2, behind_style),
             lag("READS", 6),
             lag("WRITES", 6),
@@ -219,19 +162,14 @@ class GroupsView(ResourceView):
         kind = f"{group['type']} group, " if group["type"] in ("share", "streams") else ""
         title = f"{item['name']}  {kind}{group['state']}, {counted(group['member_count'], 'member')}"
         lines += verdict_lines(group, width, self.store.advice)
-        if partitions := group["partitions"]:
-            lines += table_lines(_partition_columns(partitions), partitions, width)
-        if partitions and (more := group["partition_count"] - len(partitions)):
-            lines.append([(f"not shown: {counted(more, 'partition')} of this group", MUTED)])
-        samples = self.store.trend(LAG.name).of_item(item["name"])
-        if width >= _GRAPH_FROM_CELLS and len(samples) > 1:
-            columns = [sample for sample in samples for _ in range(2)][-(width - AXIS_CELLS) :]
-            lines += [
-                (),
-                [("LAG OVER TIME", MUTED)],
-                *graph_lines(columns, _GRAPH_LINES, verdict_style(group)),
-            ]
-        return Detail(title, lines)
+        return Detail(title, lines, lag_tables(self.store, group))
+
+    def charts(self, item: Item) -> ChartSet:
+        return group_charts(self.store, item["name"])
+
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        sparklines = [lag_pasts(self.store)] if self.store.items(LAG.name) else []
+        return group_past(self.store, item["name"]), lag_shares(item["name"]), CHANGES, *sparklines
 
     def _reason(self, column: TableColumn) -> TableColumn:
         """The reason of the verdict, or why there is none."""

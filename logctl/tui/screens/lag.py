@@ -8,22 +8,18 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.groups.lag.listing import LAG
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS, WINDOW_COLUMNS, figure_of, figure_texts
 from logctl.admin.listings.units import count_text
+from logctl.tui.charts.drawing import ChartSet
+from logctl.tui.charts.pasts import group_charts
 from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.past import group_past
+from logctl.tui.data.sources import CHANGES, kept, poller, reasons
 from logctl.tui.data.sources import LAG as GROUP_LAG
-from logctl.tui.data.sources import kept, poller, reasons
 from logctl.tui.read_view import ReadView
-from logctl.tui.screens.groups import (
-    TARGETS,
-    behind_style,
-    group_pages,
-    lag_state,
-    next_record,
-    verdict_lines,
-    verdict_style,
-)
+from logctl.tui.screens.groups import TARGETS, group_pages, next_record
 from logctl.tui.view import Detail, Page, field_lines
 from logctl.tui.widgets.columns import ESSENTIAL, TableColumn, listed
+from logctl.tui.widgets.verdicts import behind_style, lag_state, verdict_lines, verdict_style
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -58,6 +54,7 @@ class LagView(ReadView):
     needs = "group"
     sorted_by = ("LAG", True)
     read = "group lag"
+    has_charts = True
     actions = (
         opens_row("lag.messages", "Next record", next_record, "enter|m"),
         opens("lag.members", "Members", "members", "W", "group"),
@@ -141,6 +138,12 @@ class LagView(ReadView):
             f"{item['topic']}:{item['partition']}",
             [*verdict_lines(item, width, self.store.advice), *field_lines(fields, width)],
         )
+
+    def charts(self, item: Item) -> ChartSet:
+        return group_charts(self.store, self.argument, "Lag of the group")
+
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        return group_past(self.store, self.argument), CHANGES
 
     def faulty(self, item: Item) -> bool:
         return bool(behind_style(item))

@@ -6,9 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.groups.listing import MEMBERS, with_tasks
+from logctl.tui.charts.drawing import ChartSet
+from logctl.tui.charts.pasts import group_charts
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import read_rows
+from logctl.tui.data.past import group_past
+from logctl.tui.data.sources import CHANGES, read_rows
 from logctl.tui.read_view import ReadView
 from logctl.tui.screens.groups import group_pages
 from logctl.tui.view import Page
@@ -28,6 +31,7 @@ class MembersView(ReadView):
     title = "Members of"
     needs = "group"
     read = "group members"
+    has_charts = True
     actions = (
         opens("members.lag", "Lag of the group", "lag", "l", "group"),
         changes("members.remove", "Remove", ("group", "remove-members"), _remove, "ctrl+d"),
@@ -55,6 +59,12 @@ class MembersView(ReadView):
 
     def pages(self) -> Sequence[Page]:
         return group_pages(self.argument)
+
+    def charts(self, item: Item) -> ChartSet:
+        return group_charts(self.store, self.argument, "Lag of the group")
+
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        return group_past(self.store, self.argument), CHANGES
 
     def notice(self) -> str:
         return "the group has no members"

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import lru_cache
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.lag.alerts import urgency
 from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.listings.columns import Column, count, frequency, plain, size
-from logctl.admin.listings.units import count_text, rate_count_text, rate_text, size_text
+from logctl.admin.listings.units import count_text, size_text
 from logctl.admin.topics.listing import SIZED
 from logctl.admin.topics.service_topics import is_service_state
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
+from logctl.tui.charts.sparklines import lag_trend_column, writes_trend_column
 from logctl.tui.control.actions import ONE, Action, opens_row
 from logctl.tui.control.muting import mute_actions
 from logctl.tui.data.cluster_state import (
@@ -31,17 +32,16 @@ from logctl.tui.data.cluster_state import (
 )
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import CHANGES, HEALTH, LAG, PRODUCE_RATE, all_items, read_rows, topic_names
-from logctl.tui.data.trends import BYTES_IN, BYTES_OUT
-from logctl.tui.screens.audit import change_style, change_time
+from logctl.tui.data.trends import GROUP_LAG, TOPIC_WRITES, Trend
+from logctl.tui.panes.overview import OverviewCharts
+from logctl.tui.screens.audit import UNDO, change_style, change_time
 from logctl.tui.screens.brokers import broker_remedies, broker_state_column, load_columns
 from logctl.tui.screens.causes import cause_columns, remedy_actions
-from logctl.tui.screens.groups import STUCK_RECORD, lag_state, verdict_style
+from logctl.tui.screens.groups import STUCK_RECORD
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import (
-    ACCENT,
     ALERT,
     ESSENTIAL,
-    GOOD,
     MUTED,
     NOT_READ,
     WARNING,
@@ -49,22 +49,20 @@ from logctl.tui.widgets.columns import (
     figure,
     listed,
 )
-from logctl.tui.widgets.figure_columns import trend_column
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.rate_columns import broker_rate_columns, topic_rate_columns
 from logctl.tui.widgets.styled import Line
+from logctl.tui.widgets.verdicts import lag_state, verdict_style
 
 if TYPE_CHECKING:
     from textual.widget import Widget
 
     from logctl.admin.contexts.session import Session
-    from logctl.tui.widgets.overview_body import GraphPanel
+    from logctl.tui.charts.drawing import ChartSet
 
 _SIZE: Final = listed(next(column for column in SIZED.columns if column.title == "SIZE"))
 _ROWS_MAX: Final = 30
-_RANKED_SAMPLES: Final = 10
-_LAG_CHANGE_S: Final = 30.0
-_LAG_CHANGE_SHARE: Final = 0.1
+_TREND_FROM_CELLS: Final = 56
 
 _EXPLAIN: Final = Action(
     "overview.explain", "Explain", lambda dashboard, items: dashboard.open("causes", row=items[0]["name"]), "d|y", ONE
@@ -73,7 +71,7 @@ _ACTIONS: Final = {
     "broker": (opens_row("overview.broker", "Open the broker", lambda item: ("brokers", ""), at_row=True),),
     "topic": (opens_row("overview.topic", "Open the topic", lambda item: ("messages", item["name"]), "enter|m"),),
     "group": (opens_row("overview.group", "Open the group", lambda item: ("lag", item["name"])), STUCK_RECORD),
-    "change": (opens_row("overview.change", "Open the change", lambda item: ("audit", ""), at_row=True),),
+    "change": (opens_row("overview.change", "Open the change", lambda item: ("audit", ""), at_row=True), UNDO),
 }
 """By the `panel` of a row."""
 _NEXT_PANEL: Final = Action("overview.panel", "Next panel", lambda dashboard, items: dashboard.turn(1), "tab")
@@ -110,7 +108,9 @@ class Overview(ResourceView):
     name = "overview"
     title = "Overview"
     framed = False
+    has_charts = True
     actions = (_EXPLAIN, _NEXT_PANEL)
+    _usual_group: str | None = None
 
     def sources(self) -> Sequence[PolledSource]:
         return (HEALTH, PRODUCE_RATE, LAG, CHANGES, _TOPIC_FIGURES)
@@ -154,7 +154,6 @@ class Overview(ResourceView):
             TablePanel(
                 self._causes_title, lambda width: self.columns(), self.items, lambda: "checking…", True, self.faulty
             ),
-            self._graphs(),
             table("Brokers", HEALTH, self._broker_columns, self._brokers, "brokers not recorded")._replace(
                 title=self._brokers_title, counts_hidden=True
             ),
@@ -165,12 +164,14 @@ class Overview(ResourceView):
                 self._topics,
                 "no topics; press 2, then n, to add one",
             ),
-            table("Groups furthest behind", LAG, self._group_columns, self._groups, "no consumer groups"),
+            table("Groups furthest behind", LAG, self._group_columns, self._groups, "no consumer groups")._replace(
+                title=self._groups_title
+            ),
             table("Recent changes", CHANGES, _change_columns, self._changes, "no changes logged")._replace(
                 title=self._changes_title
             ),
         )
-        return OverviewBody(panels, self.store)
+        return OverviewBody(panels, self)
 
     def _title(self, title: str, source: PolledSource) -> Line:
         """With the age of rows that are no longer current."""
@@ -225,50 +226,21 @@ class Overview(ResourceView):
             title = "No new problems" if muted else "No problems" if rows else "Health"
         return [(title, ""), (f"  {muted:,} muted" if muted else "", MUTED)]
 
-    # -- graphs --------------------------------------------------------------------------------------------------------
+    # -- charts --------------------------------------------------------------------------------------------------------
 
-    def _graphs(self) -> list[GraphPanel]:
-        """A graph without a figure leaves its room to the others. Records stand in for bytes that are not reported."""
-        from logctl.tui.widgets.overview_body import GraphPanel
+    def charts(self, item: Item) -> ChartSet:
+        return self._charts_of(item).shown()
 
-        def has(trend: str) -> bool:
-            return self.store.trend(trend).has_values
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        return self._charts_of(item).sources()
 
-        return [
-            GraphPanel(partial(self._bytes_title, "in"), BYTES_IN, GOOD, lambda: has(BYTES_IN), is_bytes=True),
-            GraphPanel(self._produced_title, PRODUCE_RATE.name, GOOD, lambda: not has(BYTES_IN)),
-            GraphPanel(partial(self._bytes_title, "out"), BYTES_OUT, ACCENT, lambda: has(BYTES_OUT), is_bytes=True),
-            GraphPanel(self._lag_title, LAG.name, WARNING, lambda: bool(self.store.items(LAG.name))),
-        ]
-
-    def _bytes_title(self, direction: str) -> Line:
-        rate = self.store.fact(HEALTH.name, f"bytes_{direction}_per_s")
-        if rate is None or self.store.is_stale(HEALTH):
-            return self._title(direction.title(), HEALTH)
-        least = "at least " if self.store.fact(HEALTH.name, f"bytes_{direction}_is_partial") else ""
-        records = self._records_text() if direction == "in" else ""
-        return [(f"{direction.title()}  {least}{rate_text(rate)}", ""), (f"  {records}" if records else "", MUTED)]
-
-    def _produced_title(self) -> Line:
-        records = self._records_text()
-        return [(f"Produced  {records}", "")] if records else self._title("Produced", PRODUCE_RATE)
-
-    def _records_text(self) -> str:
-        rate = self.store.trend(PRODUCE_RATE.name).newest
-        if rate is None or self.store.is_overdue(PRODUCE_RATE):
-            return ""
-        about = "about " if self.store.fact(PRODUCE_RATE.name, "partial") else ""
-        return about + rate_count_text(round(rate, 1), "records")
-
-    def _lag_title(self) -> Line:
-        trend = self.store.trend(LAG.name)
-        if trend.newest is None or trend.newest_s is None or self.store.is_overdue(LAG):
-            return self._title("Total lag", LAG)
-        [before] = trend.columns(trend.newest_s - _LAG_CHANGE_S, 0, 1)
-        change = 0 if before is None else (trend.newest - before) / max(before, 100)
-        direction = ", rising" if change > _LAG_CHANGE_SHARE else ", falling" if change < -_LAG_CHANGE_SHARE else ""
-        total = count_text(round(trend.newest))
-        return [(f"Total lag  {f'at least {total}' if self.store.value(LAG.name).errors else total + direction}", "")]
+    def _charts_of(self, item: Item) -> OverviewCharts:
+        """A row without a group has the group that is furthest behind. Among groups that keep up, that place changes
+        with every commit, so the chart stays with its group until another group is clearly worse."""
+        first, kept = next(iter(self._groups()), None), self.store.item(LAG.name, self._usual_group or "")
+        if not (first and kept) or _urgency(first)[0] > _urgency(kept)[0]:
+            self._usual_group = first["name"] if first else None
+        return OverviewCharts.of_row(self.store, item, self._usual_group)
 
     # -- tables --------------------------------------------------------------------------------------------------------
 
@@ -299,31 +271,35 @@ class Overview(ResourceView):
         ]
 
     def _topics(self) -> Sequence[Item]:
-        """By the rate of the last seconds, so that rows do not swap with every read."""
-        trend = self.store.trend(PRODUCE_RATE.name)
-        topics = [topic for topic in self.store.items(PRODUCE_RATE.name) if not topic["name"].startswith("__")]
-        topics = [topic for topic in topics if not is_service_state(topic["name"])]
-        busiest = nlargest(_ROWS_MAX, topics, key=lambda topic: sum(trend.of_item(topic["name"])[-_RANKED_SAMPLES:]))
-        return [{**topic, "panel": "topic"} for topic in busiest]
+        return _busiest(self.store.value(PRODUCE_RATE.name), self.store.trend(TOPIC_WRITES))
 
     def _topic_columns(self, width: int) -> Sequence[TableColumn]:
         return [
             listed(plain("TOPIC", "name"))._replace(least=14),
             *topic_rate_columns(self.store, (0, 1)),
             listed(frequency("WRITES", "records_per_s", spare=1)),
-            trend_column(self.store.trend(PRODUCE_RATE.name), lambda item: GOOD, spare=2),
+            writes_trend_column(self.store, spare=2),
             figure(size("SIZE", "size_bytes", spare=3), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
             figure(plain("KEEPS", "retention", spare=4), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
         ]
 
     def _groups(self) -> Sequence[Item]:
-        return [{**group, "panel": "group"} for group in nlargest(_ROWS_MAX, self.store.items(LAG.name), key=_urgency)]
+        return _furthest_behind(self.store.value(LAG.name))
+
+    def _groups_title(self) -> Line:
+        title, total = self._title("Groups furthest behind", LAG), self.store.trend(GROUP_LAG).newest()
+        if not total or self.store.is_stale(LAG):
+            return title
+        return [
+            *title,
+            (f"  total lag {count_text(round(total))}{'+' * bool(self.store.value(LAG.name).errors)}", MUTED),
+        ]
 
     def _group_columns(self, width: int) -> Sequence[TableColumn]:
         return [
             listed(plain("GROUP", "name"))._replace(least=10),
             listed(count("LAG", "total_lag")),
-            trend_column(self.store.trend(LAG.name), verdict_style, spare=1),
+            lag_trend_column(self.store, verdict_style, spare=ESSENTIAL if width >= _TREND_FROM_CELLS else 1),
             listed(TIME_LAG_COLUMN._replace(title="BEHIND", spare=2)),
             listed(Column("STATE", lag_state, spare=ESSENTIAL), verdict_style),
         ]
@@ -336,6 +312,18 @@ class Overview(ResourceView):
 
     def _changes(self) -> Sequence[Item]:
         return [{**change, "panel": "change"} for change in self.store.items(CHANGES.name)[:_ROWS_MAX]]
+
+
+@lru_cache(maxsize=1)
+def _busiest(rates: ReadItems, trend: Trend) -> Sequence[Item]:
+    topics = [topic for topic in rates.items if not (topic["name"].startswith("__") or is_service_state(topic["name"]))]
+    busiest = nlargest(_ROWS_MAX, topics, key=lambda topic: trend.weights.get(topic["name"], 0))
+    return [{**topic, "panel": "topic"} for topic in busiest]
+
+
+@lru_cache(maxsize=1)
+def _furthest_behind(groups: ReadItems) -> Sequence[Item]:
+    return [{**group, "panel": "group"} for group in nlargest(_ROWS_MAX, groups.items, key=_urgency)]
 
 
 def _urgency(group: Item) -> tuple[float, int]:

@@ -11,20 +11,23 @@ from logctl.admin.groups.lag.words import word_of
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import Column, count, frequency, plain
 from logctl.client.names import check_name
+from logctl.tui.charts.drawing import ChartSet
+from logctl.tui.charts.pasts import group_charts
 from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import kept, poller, reasons
-from logctl.tui.screens.groups import TARGETS, behind_style, lag_state, next_record, verdict_style
+from logctl.tui.data.past import group_past
+from logctl.tui.data.sources import CHANGES, kept, poller, reasons
+from logctl.tui.screens.groups import TARGETS, next_record
 from logctl.tui.screens.topic_page import TopicPage, summary_source
-from logctl.tui.view import Detail
+from logctl.tui.view import Detail, PaneTable
 from logctl.tui.widgets.columns import ESSENTIAL, TableColumn, listed
-from logctl.tui.widgets.styled import table_lines, wrapped
+from logctl.tui.widgets.styled import wrapped
+from logctl.tui.widgets.verdicts import behind_style, lag_state, verdict_style
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.tui.data.store import ReadingStore
 
-_PARTITIONS_SHOWN: Final = 30
 _PARTITION_COLUMNS: Final = (
     listed(plain("PARTITION", "partition", number=True)),
     listed(count("COMMITTED", "committed")),
@@ -69,6 +72,7 @@ class ReadersView(TopicPage):
     title = "Groups that read"
     needs = "topic"
     sorted_by = ("LAG", True)
+    has_charts = True
     actions = (
         opens("readers.lag", "Open the group", "lag", "enter"),
         opens_row("readers.messages", "Next record", lambda item: next_record(item["partitions"][0]), "m"),
@@ -104,9 +108,13 @@ class ReadersView(TopicPage):
     def detail(self, item: Item, width: int) -> Detail | None:
         reason = f"partition {item['partitions'][0]['partition']}: {item['reason']}"
         lines = wrapped([(reason, behind_style(item))], width) if item["reason"] else []
-        return Detail(
-            item["name"], [*lines, *table_lines(_PARTITION_COLUMNS, item["partitions"][:_PARTITIONS_SHOWN], width)]
-        )
+        return Detail(item["name"], lines, [PaneTable(_PARTITION_COLUMNS, item["partitions"])])
+
+    def charts(self, item: Item) -> ChartSet:
+        return group_charts(self.store, item["name"], "Lag in all topics")
+
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        return group_past(self.store, item["name"]), CHANGES
 
     def faulty(self, item: Item) -> bool:
         return bool(behind_style(item))

@@ -48,8 +48,7 @@ class TableColumn(NamedTuple):
     nothing. `spare`: the column with the highest is the first that a narrow window leaves out. `wide`: shown only with
     all columns. `field`: of the item, where the column shows nothing but that; a filter searches these.
     `least`: cells that a name has before columns are left out for it. `spans`: splits the aligned text of a cell, given
-    with its role, into parts of several roles. `is_drawing`: the cursor's bar leaves the cell out, because
-    reversed blocks show the opposite shape. `is_known`: False hides a figure that the cluster does not report."""
+    with its role, into parts of several roles. `is_known`: False hides a figure that the cluster does not report."""
 
     title: str
     text: Callable[[Item], str]
@@ -61,7 +60,6 @@ class TableColumn(NamedTuple):
     field: str = ""
     least: int = 16
     spans: Callable[[str, str], Sequence[tuple[str, str]]] = lambda text, role: ((text, role),)
-    is_drawing: bool = False
     is_known: Callable[[], bool] = lambda: True
 
     @property

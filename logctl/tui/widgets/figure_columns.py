@@ -1,16 +1,13 @@
-"""Columns that draw a figure: a bar with its label, and a sparkline."""
+"""A column that draws a figure as a bar with its label."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from logctl.tui.data.collect import Item
-from logctl.tui.data.trends import Trend
 from logctl.tui.widgets.columns import ACCENT, TableColumn
-from logctl.tui.widgets.styled import bar_spans, bar_text, sparkline
-
-_TREND_CELLS: Final = 10
+from logctl.tui.widgets.styled import bar_spans, bar_text
 
 
 def bar_column(
@@ -29,10 +26,3 @@ def bar_column(
         return label(item) if filled is None else f"{bar_text(filled, cells)} {label(item):>{label_cells}}".rstrip()
 
     return TableColumn(title, text, share, style=style, least=cells + 12, spans=bar_spans, **options)
-
-
-def trend_column(trend: Trend, style: Callable[[Item], str], spare: int) -> TableColumn:
-    def text(item: Item) -> str:
-        return sparkline(trend.of_item(item["name"]), _TREND_CELLS).rjust(_TREND_CELLS)
-
-    return TableColumn("TREND", text, lambda item: None, spare=spare, style=style, is_drawing=True)

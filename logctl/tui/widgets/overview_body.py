@@ -10,17 +10,16 @@ from textual.containers import Horizontal, Vertical
 from textual.widget import Widget
 
 from logctl.tui.data.collect import Item
-from logctl.tui.data.store import ReadingStore
+from logctl.tui.panes.layout import LEAST_CHART_LINES
+from logctl.tui.view import ResourceView
+from logctl.tui.widgets.charts_view import FRAMED_FROM_LINES, ChartsView
 from logctl.tui.widgets.columns import MUTED, TableColumn
-from logctl.tui.widgets.graph import AXIS_CELLS, graph_lines
-from logctl.tui.widgets.lines_view import LinesView, set_title
+from logctl.tui.widgets.lines_view import set_title
 from logctl.tui.widgets.styled import Line, width_of
 from logctl.tui.widgets.table import ItemTable
 
-_SPANS_MIN: Final = (1, 2, 3, 5, 10, 15)
 _BORDER: Final = 2
 _TITLES: Final = 1
-_TITLE_MARGIN: Final = 2
 
 
 class TablePanel(NamedTuple):
@@ -36,17 +35,8 @@ class TablePanel(NamedTuple):
     is_urgent: Callable[[Item], bool] = lambda item: False
 
 
-class GraphPanel(NamedTuple):
-    title: Callable[[], Line]
-    trend: str
-    role: str
-    is_shown: Callable[[], bool]
-    is_bytes: bool = False
-
-
 class OverviewPanels(NamedTuple):
     causes: TablePanel
-    graphs: Sequence[GraphPanel]
     brokers: TablePanel
     topics: TablePanel
     groups: TablePanel
@@ -57,14 +47,15 @@ class PanelHeights(NamedTuple):
     """Lines, frames included; 0 hides a row of panels."""
 
     causes: int
-    graphs: int
+    charts: int
     brokers: int
     lists: int
     changes: int
 
 
-def panel_heights(height: int, causes: int, brokers: int) -> PanelHeights:
-    """Causes are served first, then brokers, the lists of topics and groups, the graphs and the changes."""
+def panel_heights(height: int, causes: int, brokers: int, listed: int = 0) -> PanelHeights:
+    """Causes are served first, then brokers, the lists of topics and groups, the charts and the changes.
+    `listed`: the rows of the longer list, once they are known. Short lists leave their room to the charts."""
     most_rows = max(3, height // 5)
     of_causes = min(height, min(max(1, causes), most_rows) + _BORDER)
     left = height - of_causes
@@ -72,9 +63,11 @@ def panel_heights(height: int, causes: int, brokers: int) -> PanelHeights:
     left -= of_brokers
     if left < 5:
         return PanelHeights(of_causes + left, 0, of_brokers, 0, 0)
-    changes = 6 if left >= 22 else 0
-    graphs = min(7, (left - changes) // 2) if left >= 9 else 0
-    return PanelHeights(of_causes, graphs, of_brokers, left - changes - graphs, changes)
+    changes = 6 if left >= 26 else 0
+    charts = min(20, max(LEAST_CHART_LINES, (left - changes) * 3 // 5)) if left >= 9 else 0
+    if charts and listed:
+        charts = max(charts, min(24, left - changes - listed - _BORDER - _TITLES))
+    return PanelHeights(of_causes, charts, of_brokers, left - changes - charts, changes)
 
 
 class _Table(ItemTable):
@@ -102,50 +95,25 @@ class _Table(ItemTable):
             self.show(self.panel.items())
         self.show_when_empty([[(self.panel.notice(), MUTED)]])
         hidden = len(self.shown) - len(self.window)
-        set_title(
-            self, self.panel.title(), [(f"{hidden:,} more", MUTED)] if hidden and self.panel.counts_hidden else ()
-        )
-
-
-class _Graph(LinesView):
-    def __init__(self, panel: GraphPanel, store: ReadingStore) -> None:
-        super().__init__(classes="titled")
-        self._panel = panel
-        self._store = store
-
-    def on_resize(self) -> None:
-        self.update()
-
-    def update(self) -> None:
-        """The graph has the longest span that it fills, up to the newest read: a failed read leaves a gap."""
-        if self.display != (is_shown := self._panel.is_shown()):
-            self.display = is_shown
-        if not is_shown:
-            return
-        trend = self._store.trend(self._panel.trend)
-        end_s = trend.newest_s or 0.0
-        span_min = max((span for span in _SPANS_MIN if span * 60 <= trend.age_s(end_s)), default=_SPANS_MIN[0])
-        title = self._panel.title()
+        title = self.panel.title()
         set_title(
             self,
-            title if width_of(title) <= self.size.width - _TITLE_MARGIN else title[:1],
-            [(f"last {span_min} min", MUTED)],
+            title if width_of(title) <= self.size.width - 4 else title[:1],
+            [(f"{hidden:,} more", MUTED)] if hidden and self.panel.counts_hidden else (),
         )
-        values = trend.columns(end_s, span_min * 60, max(0, self.size.width - AXIS_CELLS))
-        self.show(graph_lines(values, self.size.height, self._panel.role, is_bytes=self._panel.is_bytes))
 
 
 class OverviewBody(Vertical):
-    def __init__(self, panels: OverviewPanels, store: ReadingStore) -> None:
+    def __init__(self, panels: OverviewPanels, view: ResourceView) -> None:
         super().__init__(classes="live")
         self._panels = panels
-        self._graphs = [_Graph(panel, store) for panel in panels.graphs]
+        self._charts = ChartsView(view)
         causes, *others = self._tables = [
             _Table(panels.causes, "table"),
             *(_Table(getattr(panels, name), name) for name in ("brokers", "topics", "groups", "changes")),
         ]
         brokers, topics, groups, changes = others
-        self._rows: list[Widget] = [causes, Horizontal(*self._graphs), brokers, Horizontal(topics, groups), changes]
+        self._rows: list[Widget] = [causes, self._charts, brokers, Horizontal(topics, groups), changes]
         self._heights: PanelHeights | None = None
 
     def compose(self) -> ComposeResult:
@@ -155,12 +123,12 @@ class OverviewBody(Vertical):
         self.refresh_from_store()
 
     def refresh_from_store(self) -> None:
-        heights = panel_heights(self.size.height, len(self._panels.causes.items()), len(self._panels.brokers.items()))
+        causes, brokers, topics, groups = (len(panel.items()) for panel in self._panels[:4])
+        heights = panel_heights(self.size.height, causes, brokers, topics and max(topics, groups))
         if heights != self._heights and self.size.height:
             self._heights = heights
+            self._charts.set_class(heights.charts >= FRAMED_FROM_LINES, "titled")
             for row, lines in zip(self._rows, heights, strict=True):
                 row.display, row.styles.height = bool(lines), lines
         for table in self._tables:
             table.update()
-        for graph in self._graphs:
-            graph.update()

@@ -1,4 +1,4 @@
-"""Lines of text in which each span has a role, and the bars, sparklines and small tables that are made of them.
+"""Lines of text in which each span has a role, and the bars and small tables that are made of them.
 
 Views describe their content in roles, and the theme decides on colours. A span is plain text: control characters are
 spelt out and markup is not read, so text from a cluster needs no escaping.
@@ -52,7 +52,6 @@ STYLES: Final[Mapping[str, str]] = {
 
 FILLED: Final = "━"
 TRACK: Final = "─"
-BLOCKS: Final = "▁▂▃▄▅▆▇█"
 
 
 def style_of(role: str) -> str:
@@ -144,15 +143,6 @@ def bar_spans(text: str, role: str) -> Line:
 
 def bar(share: float, width: int, role: str = ACCENT) -> Line:
     return bar_spans(bar_text(share, width), role)[:2]
-
-
-def sparkline(values: Sequence[float], width: int) -> str:
-    """The newest values as blocks from zero up, a cell each. No block is full, so that rows stay apart."""
-    shown = values[-width:] if width > 0 else ()
-    most = max(shown, default=0.0)
-    if most <= 0:
-        return BLOCKS[0] * len(shown)
-    return "".join(BLOCKS[max(0, round(value / most * (len(BLOCKS) - 2)))] for value in shown)
 
 
 def key_hints(hints: Iterable[tuple[str, str]]) -> Line:

@@ -555,7 +555,7 @@ class ItemTable(ScrollView, can_focus=True):
         for column, width, text, role in cells:
             cell = aligned(text, width, column.number)
             if cursor:
-                spans.append((cell, role if column.is_drawing else cursor))
+                spans.append((cell, cursor))
             else:
                 spans += column.spans(cell, role or base)
             spans.append((" " * GAP, base))

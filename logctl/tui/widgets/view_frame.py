@@ -10,8 +10,11 @@ from textual.app import ComposeResult
 from textual.containers import Container, Vertical
 
 from logctl.admin.listings.text import neutral
+from logctl.tui.charts.keys import window_hints
 from logctl.tui.control.error_hints import denied_resource
+from logctl.tui.panes.layout import pane_lines
 from logctl.tui.view import Page, ResourceView, named
+from logctl.tui.widgets.charts_view import ChartsView
 from logctl.tui.widgets.columns import ALERT, MUTED, STRONG, WARNING, shortened
 from logctl.tui.widgets.lines_view import ClickableLine, ClickTarget, LinesView, set_title
 from logctl.tui.widgets.styled import Line, Span, width_of
@@ -25,6 +28,7 @@ _BORDER_CELLS: Final = 4
 _DETAIL_FROM_LINES: Final = 16
 _DETAIL_SHARES: Final = (0.38, 0.66)
 """The detail pane's most height, beside a long table and beside a short table."""
+_CHART_SHARES: Final = (0.55, 0.9)
 
 
 class ViewFrame(Vertical):
@@ -53,6 +57,8 @@ class ViewFrame(Vertical):
         """`modes`: filter and switches that apply to the rows."""
         self._frame.set_class(not view.framed, "bare")
         if not view.framed:
+            for charts in self.body.query(ChartsView):
+                charts.follow(None if table is None else table.current)
             table = None
         set_title(self._frame, _title(view, table, modes, self.size.width) if view.framed else ())
         self._show_pages(view)
@@ -75,7 +81,16 @@ class ViewFrame(Vertical):
 
     def _show_detail(self, view: ResourceView, table: ItemTable | None, lines_above: int) -> None:
         height, item = self.size.height, table.current if table is not None else None
-        inputs = view, table, table and table.revision, id(item), self.size, self.shows_detail, lines_above
+        inputs = (
+            view,
+            table,
+            table and table.revision,
+            id(item),
+            self.size,
+            self.shows_detail,
+            lines_above,
+            view.store.window,
+        )
         if inputs == self._detail_inputs:
             return
         self._detail_inputs = inputs
@@ -85,18 +100,22 @@ class ViewFrame(Vertical):
             set_title(self._detail, ())
             self._detail.show([[("enter opens or closes the folder, space marks its rows", MUTED)]])
             return
-        if table is None or detail is None:
+        if table is None or item is None or detail is None:
             _set_height(self._detail, 0)
             return
-        least, most = (round(share * height) for share in _DETAIL_SHARES)
-        room = min(most, max(least, height - lines_above - table.total - 2 - _BORDER_LINES))
-        self._tallest = view, max(1, len(detail.lines), self._tallest[1] if self._tallest[0] is view else 0)
-        pane_height = min(room, self._tallest[1] + _BORDER_LINES)
-        _set_height(self._detail, pane_height)
-        hidden = len(detail.lines) - (pane_height - _BORDER_LINES)
+        least, most = (round(share * height) for share in (_CHART_SHARES if view.has_charts else _DETAIL_SHARES))
+        room = min(most, max(least, height - lines_above - table.total - 2 - _BORDER_LINES)) - _BORDER_LINES
+        charts = view.charts(item)
+        lines = pane_lines(detail, charts, view.store.window, self.size.width - _BORDER_CELLS, room)
+        wanted = room if charts.charts else len(lines)
+        self._tallest = view, max(1, wanted, self._tallest[1] if self._tallest[0] is view else 0)
+        _set_height(self._detail, min(room, self._tallest[1]) + _BORDER_LINES)
+        hidden = sum(line not in lines for line in detail.lines) if charts.charts else len(detail.lines) - room
         more = [(f"{hidden:,} more {'line' if hidden == 1 else 'lines'}, d shows all", MUTED)] if hidden > 0 else []
-        set_title(self._detail, [(shortened(neutral(detail.title), self.size.width - 2 * _BORDER_CELLS), "")], more)
-        self._detail.show(detail.lines[: pane_height - _BORDER_LINES])
+        hints = [("  " * len(more), ""), *window_hints(view.store)] if charts.charts else []
+        title = shortened(neutral(detail.title), self.size.width - 2 * _BORDER_CELLS)
+        set_title(self._detail, [(title, "")], [*more, *hints])
+        self._detail.show(lines)
 
 
 def _set_height(widget: LinesView, lines: int) -> None:

@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 
 from logctl.admin.changes.registry import changes, find
+from logctl.tui.charts.keys import CHART_ACTIONS
 from logctl.tui.control.actions import registered
 from logctl.tui.control.commands import completions, parsed
 from logctl.tui.control.global_actions import ACTIONS
@@ -28,8 +29,8 @@ MEANINGS = {
     "K": "clone clone-offsets grant-like produce", "l": "lag readers groups", "L": "quota throttle",
     "m": "messages record topic", "M": "move", "n": "new create apply enable grant move register", "N": "newer",
     "o": "sort-flip", "O": "older", "p": "freeze play", "P": "partitions", "q": "leave", "Q": "quit",
-    "r": "refresh again", "R": "reset", "s": "configs", "S": "sql result", "t": "seek", "T": "columns", "u": "undo",
-    "U": "start resume", "v": "detail-pane", "V": "mark-all", "w": "wide", "W": "members clients",
+    "r": "refresh again", "R": "reset", "s": "configs", "S": "sql result", "t": "seek span", "T": "columns",
+    "u": "undo", "U": "start resume", "v": "detail-pane", "V": "mark-all", "w": "wide", "W": "members clients",
     "x": "stop abort remove-members", "X": "trigger", "y": "details explain open", "Y": "tree",
     "z": "faults", "Z": "pause",
 }  # fmt: skip
@@ -52,7 +53,7 @@ def test_a_key_means_one_thing_in_a_view(view):
 
 
 def test_a_letter_has_one_meaning_in_all_views():
-    actions = [*(action for _, action in EVERY), *replay.ACTIONS]
+    actions = [*(action for _, action in EVERY), *replay.ACTIONS, *CHART_ACTIONS]
     uses = {(key, action.name.rpartition(".")[2]) for action in actions for key in action.key.split("|")}
     uses |= {(key, "remedy") for key in REMEDY_KEYS}
     letters = {(key, verb) for key, verb in uses if len(key) == 1 and key.isalpha()}

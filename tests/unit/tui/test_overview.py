@@ -15,15 +15,15 @@ from logctl.tui.data.cluster_state import plain_cause, shown_causes
 from logctl.tui.data.collect import Collector, Reading, ReadItems
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
+from logctl.tui.data.trends import GROUP_LAG, TOPIC_WRITES
 from logctl.tui.screens.messages import Messages
 from logctl.tui.screens.overview import Overview
 from logctl.tui.screens.readers import reader_item
 from logctl.tui.views import tab_number
 from logctl.tui.widgets.columns import fitted
-from logctl.tui.widgets.graph import graph_lines
 from logctl.tui.widgets.header import ClusterLabel, header_line
 from logctl.tui.widgets.overview_body import panel_heights
-from logctl.tui.widgets.styled import bar_text, sparkline, width_of, wrapped
+from logctl.tui.widgets.styled import bar_text, width_of, wrapped
 from logctl.tui.widgets.tab_line import numbered_tabs
 
 DOWN = plain_cause("broker-down", "critical", "Broker 2 is down (2 of 3 up)", "8 partitions under-replicated")
@@ -157,7 +157,7 @@ def test_groups_of_unknown_lag_come_last(store):
 
 def test_groups_that_cannot_be_read_have_no_total_lag(store):
     store.put(Reading(LAG.name, ReadItems([], {"broker 1": "connection refused"}), store.now_s()))
-    assert store.trend(LAG.name).newest is None
+    assert store.trend(GROUP_LAG).newest() is None
 
 
 def test_a_reader_is_not_ok_while_a_lagging_partition_has_no_verdict():
@@ -207,19 +207,17 @@ def test_a_recording_without_causes_has_the_dead_broker_first(store):
     ]
 
 
-def test_the_graph_has_a_gap_while_the_cluster_does_not_answer(store, clock):
+def test_the_chart_has_a_gap_while_the_cluster_does_not_answer(store, clock):
     for rate in (70, 73, None, None, 0, 80):
         clock.now_s += 2
         fail(store, PRODUCE_RATE) if rate is None else put_rate(store, rate)
-    values = store.trend(PRODUCE_RATE.name).columns(clock.now_s, 12, 6)
-    assert values == [70, 73, None, None, 0, 80]
-    assert [text_of(line) for line in graph_lines(values, 2, "")] == ["   80 ▆▇   █", "    0 ██  ▁█"]
+    assert store.trend(TOPIC_WRITES).series().values == [70, 73, None, None, 0, 80]
 
 
 def test_a_trend_starts_again_when_a_replay_goes_back(store, clock):
     for now_s, lag in ((1000, 5), (1005, 9), (990, 2)):
         store.put(Reading(LAG.name, ReadItems([{"name": "billing", "total_lag": lag}]), now_s))
-    assert store.trend(LAG.name).of_item("billing") == [2]
+    assert store.trend(GROUP_LAG).series("billing").values == [2]
 
 
 def test_the_produce_rate_is_the_growth_of_the_ends():
@@ -258,12 +256,6 @@ def test_drilling_down_stays_in_its_tab():
     assert tab_number(["overview", "messages"]) == 1
     assert tab_number(["overview"]) == 0
     assert tab_number(["contexts"]) == 8
-
-
-def test_a_sparkline_begins_at_zero():
-    assert sparkline([0, 4, 8], 10) == "▁▄▇"
-    assert sparkline([0, 0], 10) == "▁▁"
-    assert sparkline([1, 2, 3], 0) == ""
 
 
 def test_only_a_whole_share_fills_a_bar():

@@ -6,9 +6,7 @@ import pytest
 from rich.cells import cell_len
 from support.replayed import replayed
 
-from logctl.tui.widgets.styled import BLOCKS
-
-SHOWN = {"overview": "Produced", "groups": "stopped", "partitions": "orders:0"}
+SHOWN = {"overview": "All writes", "groups": "stopped", "partitions": "orders:0"}
 """View -> a text that the screen has when everything is read."""
 
 
@@ -43,7 +41,7 @@ def test_without_colour_the_terminal_keeps_its_colours_and_the_cursor_shows(monk
     with replayed("groups") as dash:
         dash.wait_for("keeping up")
         line = dash.app.table.render_line(1)
-        assert all(segment.style.reverse for segment in line if segment.text.strip(f" {BLOCKS}"))
+        assert all(segment.style.reverse for segment in line if segment.text.strip())
         styles = dash.styles()
     assert any(style.reverse for style in styles)
     assert all(colour is None or colour.is_default for style in styles for colour in (style.color, style.bgcolor))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 from itertools import pairwise
 
 import pytest
@@ -13,7 +14,7 @@ from logctl.tui.terminal.background import AnswerFilter
 from logctl.tui.themes import follow_background
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, WARNING
 from logctl.tui.widgets.lines_view import RoleStyles
-from logctl.tui.widgets.styled import BLOCKS, REVERSED
+from logctl.tui.widgets.styled import REVERSED
 
 ANSWERS = {"\x1b]11;rgb:ffff/ffff/dddd\x1b\\": [True], "\x1b]11;rgb:00/2b/36\x07": [False], "\x1b]11;\x07": []}
 
@@ -40,7 +41,7 @@ def luminance(colour):
     return 0.2126 * red + 0.7152 * green + 0.0722 * blue + 0.05
 
 
-def test_highlights_are_readable_in_each_theme_and_a_selected_trend_is_not_reversed():
+def test_highlights_are_readable_in_each_theme_and_a_selected_trend_is_within_the_bar():
     def highlights(theme):
         dash._on_loop(lambda: setattr(dash.app, "theme", theme))
         dash.text()
@@ -50,7 +51,7 @@ def test_highlights_are_readable_in_each_theme_and_a_selected_trend_is_not_rever
     with replayed("groups", size=(140, 12)) as dash:
         dash.wait_for("keeping up")
         row = dash._on_loop(lambda: dash.app.table.render_line(1))
-        assert [bool(part.style.reverse) for part in row if set(part.text) & set(BLOCKS)] == [False]
+        assert [bool(part.style.reverse) for part in row if re.search("[⠁-⣿]", part.text)] == [True]
         dash._on_loop(lambda: follow_background(dash.app, is_light=True))
         warning = highlights("ansi-light")[0]
         assert (warning.bgcolor, warning.color) == (Color.parse("black"), Color.parse("yellow"))

@@ -1,0 +1,56 @@
+"""The verdict on a group or a partition, in words and colours."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from logctl.admin.groups.lag.listing import catch_up_text, time_lag_text
+from logctl.admin.groups.lag.words import state_of
+from logctl.admin.groups.share_listing import figure_texts
+from logctl.admin.listings.units import rate_count_text
+from logctl.tui.data.collect import Item
+from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, STRONG, WARNING
+from logctl.tui.widgets.styled import Line, wrapped
+
+VERDICT_STYLES: Final[Mapping[str | None, str]] = {
+    "stopped": ALERT, "stalled": ALERT, "rewinding": WARNING, "warning": WARNING, "ok": GOOD, None: MUTED,
+}  # fmt: skip
+
+
+def verdict_style(item: Item) -> str:
+    """Of the verdict on a group or a partition."""
+    return VERDICT_STYLES[item["verdict"]]
+
+
+def behind_style(item: Item) -> str:
+    """Of the lag of a group or a partition that does not keep up."""
+    style = verdict_style(item)
+    return style if style in (ALERT, WARNING) else ""
+
+
+def lag_state(item: Item) -> str | None:
+    """The verdict on a group or a partition in the words of an operator."""
+    word = state_of(item)
+    if word == "warning":  # of an earlier recording
+        return "falling behind" if (item["produce_rate"] or 0) > (item["commit_rate"] or 0) else word
+    return "keeping up" if word == "ok" else word and word.replace("-", " ")
+
+
+def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[Line]:
+    """The whole reason of the verdict on a group or a partition, the rates, and the remedy."""
+    state = (lag_state(item) or "lag not assessed yet").capitalize()
+    lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
+    catch_up = catch_up_text(item)
+    figures = {
+        **figure_texts(item),
+        "in repartition topics": item.get("repartition_lag") and f"{item['repartition_lag']:,}",
+        "oldest unread": item["time_lag_ms"]
+        and ("at least " if item.get("time_lag_is_minimum") else "") + time_lag_text(item),
+        "reads": item["commit_rate"] is not None and rate_count_text(item["commit_rate"]),
+        "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
+        "catches up": catch_up not in (None, "-") and str(catch_up),
+    }
+    spans = [span for label, text in figures.items() if text for span in ((f"{label} ", MUTED), (f"{text}   ", ""))]
+    remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []
+    return [*lines, *(wrapped(spans, width) if spans else ()), *remedy]
