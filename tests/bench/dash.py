@@ -96,14 +96,14 @@ class Measured(NamedTuple):
 class Terminal:
     """A program on a pseudo-terminal of its own."""
 
-    def __init__(self, command: Sequence[str]) -> None:
+    def __init__(self, command: Sequence[str], columns: int = 120) -> None:
         self.began_s = time.monotonic()
         self.pid, self._file = pty.fork()
         if self.pid == 0:
             os.environ["TERM"] = "xterm-256color"
             time.sleep(0.05)  # until the size is set
             os.execvp(command[0], list(command))
-        fcntl.ioctl(self._file, termios.TIOCSWINSZ, struct.pack("HHHH", 40, 120, 0, 0))
+        fcntl.ioctl(self._file, termios.TIOCSWINSZ, struct.pack("HHHH", 40, columns, 0, 0))
         self.seen = 0
 
     def read(self, timeout_s: float) -> bytes:
