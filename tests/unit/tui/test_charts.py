@@ -32,7 +32,9 @@ def table(rows, total=0):
 
 
 def test_a_chart_has_a_round_scale_a_time_axis_and_a_mark_where_the_line_rises():
-    heading, *plot, axis, times = texts(RISING.lines(TimeWindow(), [TimeMark(NOON_S - 600, CHANGE, "")], 67, 10))
+    jump = Series([NOON_S - 900, NOON_S - 600, NOON_S - 599, NOON_S], [0, 0, 6000, 6000])
+    chart = Chart("Lag", RECORDS, [Curve(jump, "lag")])
+    heading, *plot, axis, times = texts(chart.lines(TimeWindow(), [TimeMark(NOON_S - 600, CHANGE, "")], 67, 10))
     assert heading == "Lag  6,000"
     assert [row.split()[0] for row in plot if "┤" in row] == ["6k", "4k", "2k", "0"]
     assert times.split() == ["11:50", "11:55", "12:00"]
