@@ -158,8 +158,6 @@ class DemoFeatures:
 
     def _tier(self) -> None:
         topic = demo_records.ACCESS_LOG
-        self._workload.create([topic])
-        self._workload.produce([topic])
         self._commands.run(f"tier enable {topic.name} --local-size 1MiB --retention 365d --retention-size 64MiB -y")
 
     def _access(self) -> None:

@@ -116,16 +116,17 @@ _COMPACTED: Final = {"cleanup.policy": "compact", "segment.ms": "5m", "min.compa
 CLICKS: Final = DemoTopic("clicks", 6, 3, 24, 0, _click, {"retention.ms": "6h", **_BOUNDED})
 PAYMENTS: Final = DemoTopic("payments", 3, 3, 12, 0, _payment, {"retention.ms": "30d", **_BOUNDED})
 ARCHIVE: Final = DemoTopic("archive", 1, 2, 0, 1200, _invoice, {"retention.ms": "-1"})
+ACCESS_LOG: Final = DemoTopic("access-log", 1, 3, 3, 0, _request, {"segment.bytes": "1MiB"})
 TOPICS: Final = (
     DemoTopic("orders", 3, 3, 12, 0, _order, {"retention.ms": "7d", **_BOUNDED}),
     PAYMENTS,
     CLICKS,
     DemoTopic("inventory", 3, 3, 4, 0, _stock, _COMPACTED),
+    ACCESS_LOG,
     ARCHIVE,
 )
-LEDGER: Final = DemoTopic("ledger", 2, 3, 2, 100, _posting, _BOUNDED)
-ACCESS_LOG: Final = DemoTopic("access-log", 1, 3, 3, 4000, _request, {"segment.bytes": "1MiB"})
-SHIPMENTS: Final = DemoTopic("shipments", 2, 1, 3, 200, _shipment, _BOUNDED)
+LEDGER: Final = DemoTopic("ledger", 2, 3, 2, 20, _posting, _BOUNDED)
+SHIPMENTS: Final = DemoTopic("shipments", 2, 1, 3, 20, _shipment, _BOUNDED)
 """The topic of the second cluster."""
 
 _REVIEW_FIELDS: Final = (
@@ -148,9 +149,9 @@ message Customer {
 }
 """
 SCHEMAS: Final = (
-    (DemoTopic("reviews", 1, 3, 0, 200, _review, {}), "review.avsc", _REVIEW_VERSIONS),
+    (DemoTopic("reviews", 1, 3, 0, 60, _review, {}), "review.avsc", _REVIEW_VERSIONS),
     (
-        DemoTopic("customers", 1, 3, 0, _CUSTOMERS, _profile, {"cleanup.policy": "compact"}),
+        DemoTopic("customers", 1, 3, 0, 100, _profile, {"cleanup.policy": "compact"}),
         "customer.proto",
         (_CUSTOMER_SCHEMA,),
     ),
