@@ -320,7 +320,7 @@ def create(
     example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}},
 )
 def alter(
-    topic: Annotated[str | None, Argument("The topic's name.", "TOPIC", also=("--topic",))] = None,
+    topic: Annotated[tuple[str, ...], Argument("Names of the topics.", "TOPIC", also=("--topic",))] = (),
     *,
     matching: MatchingTopics = (),
     partitions: Annotated[int | None, Argument("The new total number of partitions.", "TOTAL")] = None,
@@ -345,7 +345,7 @@ def alter(
     from logctl.admin.topics.matching import for_topics
     from logctl.admin.topics.partitions import parse_assignment
 
-    named = (topic,) if topic else ()
+    named = tuple(filter(None, topic))
     settings: dict[str, str | None] = {**plain_settings(config or {})}
     for name in delete_config:
         if name in settings:

@@ -144,7 +144,7 @@ class TopicCommands(Commands):
 
     def alter(
         self,
-        topic: str | None = None,
+        topic: Names = OMITTED,
         *,
         matching: Names = OMITTED,
         partitions: int | None = None,
@@ -162,7 +162,7 @@ class TopicCommands(Commands):
         Returns the plan of `logctl topic alter`; its `apply()` makes the change.
 
         Args:
-            topic: The topic's name.
+            topic: Names of the topics.
             matching: Select the topics that match this shell pattern, except internal topics.
             partitions: The new total number of partitions.
             replica_assignment: Broker ids for the new partitions: ':' between replicas, ',' between partitions.
