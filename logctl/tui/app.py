@@ -398,7 +398,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         from logctl.tui.menu.entries import ActionMenu
         from logctl.tui.menu.menu_screen import MenuScreen
 
-        menu = ActionMenu(self.view, self.current_row, self.chosen_rows, self.refusal_of_changes)
+        menu = ActionMenu(self.view, self.current_row, self.marked_rows, self.refusal_of_changes)
         if not menu.entries():
             self.say("nothing that has actions is selected")
             return
@@ -411,8 +411,8 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.also_read(())
 
     @property
-    def chosen_rows(self) -> Sequence[Item]:
-        return self.table.chosen if self.table is not None else ()
+    def marked_rows(self) -> Sequence[Item]:
+        return self.table.chosen if self.table is not None and self.table.marks else ()
 
     @property
     def refusal_of_changes(self) -> str:

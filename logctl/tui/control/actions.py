@@ -10,8 +10,10 @@ A letter has one meaning in all views: `tests/unit/tui/test_actions.py` lists th
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
+from logctl.tui.control.marked_arguments import marked_arguments
 from logctl.tui.data.collect import Item
 
 if TYPE_CHECKING:
@@ -25,6 +27,10 @@ class Dashboard(Protocol):
 
     store: ReadingStore
     view: ResourceView
+
+    @property
+    def marked_rows(self) -> Sequence[Item]:
+        """The marked rows that the filter shows."""
 
     def open(self, view: str, argument: str = "", row: str | None = None) -> None:
         """Show another view, with the cursor on the item named `row`."""
@@ -84,6 +90,18 @@ class Action(NamedTuple):
         """The title behind a key. An abbreviation such as ACLs keeps its capitals."""
         return self.title if self.title[1:2].isupper() else self.title[:1].lower() + self.title[1:]
 
+    def rows(self, current: Item | None, marked: Sequence[Item]) -> Sequence[Item]:
+        """Return the marked rows, or else the row under the cursor. An action that only shows a row ignores marks."""
+        if marked and (self.takes != ONE or self.changes):
+            return marked
+        return () if current is None else [current]
+
+    def refusal_of_rows(self, count: int) -> str:
+        """Return why the action cannot take that many rows; empty if it can."""
+        if self.takes != NOTHING and not count:
+            return "select a row first"
+        return f"takes one row, and {count:,} are marked" if self.takes == ONE and count > 1 else ""
+
 
 def opens(name: str, title: str, view: str, key: str = "", of: str = "name", *, hint: bool = True) -> Action:
     """Shows another view for the item under the cursor; `of` is the field that the view takes as its argument."""
@@ -131,9 +149,13 @@ def names(argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
 
 
 def registered(*, hidden: bool = False) -> Iterator[Action]:
-    """An action with an empty form for every visible change, or for every hidden alias."""
+    """An action for every visible change, or for every hidden alias. Its form has only the marked rows filled in."""
     from logctl.admin.changes.registry import changes as every_change
 
     for one in every_change():
         if bool(one.replaced_by) == hidden:
-            yield changes(one.name, one.summary, (one.noun, one.verb), takes=NOTHING, hint=False)
+            yield Action(one.name, one.summary, partial(_open_form, one), changes=(one.noun, one.verb), hint=False)
+
+
+def _open_form(change: RegisteredChange, dashboard: Dashboard, items: Sequence[Item]) -> None:
+    dashboard.change(change, marked_arguments(change, dashboard.view.name, dashboard.marked_rows))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.listings.units import UNKNOWN
-from logctl.tui.control.actions import NOTHING, ONE, Action, Dashboard
+from logctl.tui.control.actions import ONE, SOME, Action, Dashboard
 from logctl.tui.data.collect import Item
 from logctl.tui.panes.layout import pane_table_lines
 from logctl.tui.views import TABS
@@ -180,7 +180,7 @@ ACTIONS: Final[Sequence[Action]] = (
     Action("freeze", "Pause or resume refreshing", _app(_freeze), "p", hint=False),
     Action("slower", "Refresh the data half as often", _app(_pace(2)), "-", hint=False),
     Action("faster", "Refresh the data twice as often", _app(_pace(0.5)), "+", hint=False),
-    Action("copy", "Copy the selected rows' names", _copy_name, "c", ONE, hint=False),
+    Action("copy", "Copy the selected rows' names", _copy_name, "c", SOME, hint=False),
     Action("copy-command", "Copy the equivalent logctl command", _app(_copy_command), "C", hint=False),
     Action("detail-pane", "Show or hide the detail pane", _app(_toggle_detail), "v", hint=False),
     Action("next-page", "Next panel or page", _app(lambda app: app.turn(1)), "tab", hint=False),
@@ -189,5 +189,3 @@ ACTIONS: Final[Sequence[Action]] = (
     Action("help", "Help", _app(lambda app: app.toggle_help()), "?"),
     Action("quit", "Quit", _app(lambda app: app.call_later(app.action_quit)), "Q|ctrl+q", hint=False),
 )
-
-assert all(action.takes in (NOTHING, ONE) for action in ACTIONS)

@@ -20,8 +20,9 @@ _PLACES: Final = {"actions": -1, "help": 1}
 
 def hint_targets(app: DashboardApp, width: int) -> list[ClickTarget]:
     """The hint for the menu is the first, and the hint for the help is always there."""
-    rows = int(app.table is not None and app.table.current is not None)
-    usable = [action for action in app.actions() if action.key and action.hint and not refusal_of(app, action, rows)]
+    current, marked = app.current_row, app.marked_rows
+    hinted = (action for action in app.actions() if action.key and action.hint)
+    usable = [action for action in hinted if not refusal_of(app, action, len(action.rows(current, marked)))]
     usable.sort(key=lambda action: _PLACES.get(action.name, 0))
     *hints, last = (_target(app, action) for action in usable)
     room = width - width_of(last.spans)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from logctl.common.errors import LogctlError
-from logctl.tui.control.actions import NOTHING, Action
+from logctl.tui.control.actions import Action
 from logctl.tui.data.collect import Item
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ def _is_meant_for_other_row(app: DashboardApp, action: Action) -> bool:
 
 
 def perform(app: DashboardApp, action: Action, items: Sequence[Item] | None = None) -> None:
-    items = app.chosen_rows if items is None else items
+    items = action.rows(app.current_row, app.marked_rows) if items is None else items
     if reason := refusal_of(app, action, len(items)):
         app.say(f"{action.title if action.key else action.name}: {reason}", error=True)
         return
@@ -50,6 +50,5 @@ def refusal_of(app: DashboardApp, action: Action, chosen: int) -> str:
     """Return why the action is not possible now; empty where it is."""
     if action.changes is not None and app.refusal_of_changes:
         return app.refusal_of_changes
-    if action.takes != NOTHING and not chosen:
-        return "select a row first"
-    return ""
+    reason = action.refusal_of_rows(chosen)
+    return f"{reason}; esc removes the marks" if reason and chosen else reason

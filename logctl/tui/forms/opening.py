@@ -11,7 +11,7 @@ from logctl.tui.forms.generic_form import GenericForm
 from logctl.tui.forms.move_forms import MoveForm, NodeForm, RebalanceForm, TopicMoveForm
 from logctl.tui.forms.quota_form import QuotaForm
 from logctl.tui.forms.reset_form import ResetForm
-from logctl.tui.forms.setting_form import SettingForm
+from logctl.tui.forms.setting_form import ResourceSettingsForm, SettingForm
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, FormTask, PlaybookTask
 from logctl.tui.forms.topic_edit_form import EditTopicForm
 from logctl.tui.forms.topic_forms import CompactForm, CreateTopicForm
@@ -29,7 +29,7 @@ HAND_MADE: Final[dict[str, tuple[type[HandMadeForm], ...]]] = {
     "reassign move": (MoveForm,),
     "reassign execute": (TopicMoveForm, RebalanceForm),
     **dict.fromkeys(("node drain", "node decommission", "node restart"), (NodeForm,)),
-    "config set": (SettingForm,),
+    "config set": (SettingForm, ResourceSettingsForm),
     "quota set": (QuotaForm,),
     **dict.fromkeys(("acl grant", "acl preset consumer", "acl preset producer"), (AclForm,)),
 }

@@ -1,4 +1,4 @@
-"""The form that changes a topic's partitions, retention and other settings."""
+"""The form that changes the partitions, retention and other settings of topics."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.listings.setting_values import readable_value
 from logctl.common.errors import UsageError
-from logctl.tui.data.sources import TOPICS, read_rows
+from logctl.tui.data.sources import TOPICS
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, pairs_of, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
+from logctl.tui.forms.present_values import NO_LIMIT, UNREAD, present_settings, present_text, resources_text
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
 from logctl.tui.forms.topic_forms import FOREVER, POLICIES, require_unit
 from logctl.tui.widgets.columns import MUTED
@@ -23,59 +23,58 @@ _SETTINGS: Final = {
     "min_isr": "min.insync.replicas",
 }  # fmt: skip
 """Field -> the setting that the field changes."""
-_NO_LIMIT: Final = {"retention": FOREVER, "size": "unlimited"}
-"""The words for -1."""
 _TEXTS: Final = ("partitions", "replication_factor", "replica_assignment", "throttle", "per_broker")
 _LISTS: Final = ("delete_config", "allow")
 
 
-def _counts(topic: str, session: Session) -> dict[str, str]:
-    row = TOPICS.read(session, ()).by_name.get(topic, {})
-    return {name: str(row[name]) for name in ("partitions", "replication_factor") if name in row}
-
-
-def _settings(topic: str, session: Session) -> dict[str, str]:
-    values = {
-        row["name"]: row["value"] for row in read_rows(session, "config list", everything=True, topic=[topic]).items
-    }
+def _counts(topics: Sequence[str], session: Session) -> dict[str, str]:
+    rows = TOPICS.read(session, ()).by_name
     return {
-        field: _NO_LIMIT[field] if value == "-1" else readable_value(name, value) or value
-        for field, name in _SETTINGS.items()
-        if (value := values.get(name))
+        name: present_text("topic", (str(rows.get(topic, {}).get(name, UNREAD)) for topic in topics))
+        for name in ("partitions", "replication_factor")
     }
+
+
+def _settings(topics: Sequence[str], session: Session) -> dict[str, str]:
+    texts = present_settings("topic", topics, _SETTINGS.values(), session)
+    return {field: texts[name] for field, name in _SETTINGS.items()}
 
 
 class EditTopicForm(HandMadeForm):
-    """An empty field shows the present value, and leaves the value unchanged."""
+    """An empty field shows the present values, and leaves the value of each topic unchanged."""
 
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         if not given.get("topic"):
             raise UsageError("the form that edits a topic needs the topic's name")
-        self._topic = str(given["topic"])
-        self.title, self.first_field = f"Edit topic {self._topic}", "retention" if "config" in given else "partitions"
+        self._topics = texts_of(given["topic"])
+        self.title = f"Edit {resources_text('topic', self._topics)}"
+        self.first_field = "retention" if "config" in given else "partitions"
         return {
             **{name: text_or_none(given.get(name)) for name in _TEXTS},
             **{name: texts_of(given.get(name)) for name in (*_LISTS, "config")},
         }
 
     def lookups(self) -> Mapping[str, Callable[[Session], Any]]:
-        return {"counts": partial(_counts, self._topic), "settings": partial(_settings, self._topic)}
+        return {"counts": partial(_counts, self._topics), "settings": partial(_settings, self._topics)}
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         present = {**self.facts.get("counts", {}), **self.facts.get("settings", {})}
 
         def typed(name: str, label: str, about: str) -> FormField:
-            return FormField(name, label, help=about, placeholder=f"now {present[name]}" if name in present else "")
+            return FormField(name, label, help=about, placeholder=present.get(name, ""))
 
         def extra(name: str, label: str, about: str, kind: FieldKind = FieldKind.TEXT) -> FormField:
             return FormField(name, label, kind, about, is_extra=True)
 
         cleanup = "'delete' removes old records, 'compact' keeps each key's newest record."
-        note = [(f"now {present['policy']}", MUTED)] if "policy" in present else []
+        policy, _, differing = present.get("policy", "").partition(": ")
+        note = [(policy, MUTED)] if policy else []
+        if differing:  # the options leave no room for the values
+            cleanup += f" Now: {differing}."
         return [
             typed("partitions", "Partitions", "The new total. Partitions can be added, but not removed."),
             typed("retention", "Retention", f"How long records are kept: 12h, 7d or {FOREVER}."),
-            typed("size", "Size limit", f"How much each partition keeps: 10GiB or {_NO_LIMIT['size']}."),
+            typed("size", "Size limit", f"How much each partition keeps: 10GiB or {NO_LIMIT['retention.bytes']}."),
             FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options={**POLICIES, "": "keep"}, note=note),
             typed("min_isr", "Min ISR", "In-sync replicas that a write with acks=all needs."),
             typed("replication_factor", "Replicas", "Copies of each partition. Change this value alone."),
@@ -89,12 +88,14 @@ class EditTopicForm(HandMadeForm):
 
     def request(self, values: FieldValues) -> FormRequest:
         chosen = [
-            f"{name}={-1 if values[field] == _NO_LIMIT.get(field) else values[field]}"
+            f"{name}={-1 if values[field] == NO_LIMIT.get(name) else values[field]}"
             for field, name in _SETTINGS.items()
             if values[field]
         ]
         others = {name: values[name] for name in (*_TEXTS, *_LISTS)}
-        return change_request("topic alter", topic=self._topic, config=pairs_of([*chosen, *values["config"]]), **others)
+        return change_request(
+            "topic alter", topic=self._topics, config=pairs_of([*chosen, *values["config"]]), **others
+        )
 
     def check(self, values: FieldValues) -> None:
         if not any(values.values()):

@@ -5,15 +5,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from logctl.tui.control.actions import NOTHING, ONE, Action
+from logctl.admin.changes.registry import changes_of
+from logctl.admin.changes.risk import Risk
+from logctl.admin.wording import counted
+from logctl.tui.control.actions import NOTHING, ONE, SOME, Action
 from logctl.tui.data.collect import Item, PolledSource
-from logctl.tui.menu.present import PresentValue, subject_state
-from logctl.tui.menu.subject import subject_of
+from logctl.tui.menu.present import PresentValue, shared_obstacles, subject_state
+from logctl.tui.menu.subject import subject_of, subjects_of
+from logctl.tui.screens.acls import ACLS
 from logctl.tui.view import ResourceView, view_class
 
 _SPARE_KEYS: Final = "123456789"
 _MENU_KEYS: Final = ("", "enter", "escape")
 """The menu has its own use for these keys."""
+_ENDING_KEYS: Final = ("ctrl+d", "x")
+"""These keys delete or stop something in every view."""
 
 
 class MenuEntry(NamedTuple):
@@ -26,35 +32,52 @@ class MenuEntry(NamedTuple):
 
 
 class ActionMenu:
-    """The selection is that of the moment when the menu opened, whatever the rows do behind the menu. `chosen`: the
-    marked rows, or the row under the cursor. `refusal`: why nothing may be changed, or empty."""
+    """The selection is that of the moment when the menu opened, whatever the rows do behind the menu. `row` is under
+    the cursor. `refusal`: why nothing may be changed, or empty."""
 
-    def __init__(self, view: ResourceView, row: Item | None, chosen: Sequence[Item], refusal: str) -> None:
-        self._view, self._chosen, self._refusal = view, chosen, refusal
+    def __init__(self, view: ResourceView, row: Item | None, marked: Sequence[Item], refusal: str) -> None:
         # A mark on one row selects that row, wherever the cursor is.
-        self._subject = subject_of(view, chosen[0] if chosen else None)
+        row = marked[0] if len(marked) == 1 else row
+        self._view, self._row, self._marked, self._refusal = view, row, marked, refusal
+        self._subjects = subjects_of(view, marked or [row])
         # On the overview, enter leads to a page that the subject's entries offer too.
-        skipped = ("tab", "enter") if self._subject and view.name == "overview" else ("tab",)
+        skipped = ("tab", "enter") if self._subjects and view.name == "overview" else ("tab",)
         self._view_actions = [action for action in view.actions_for(row) if action.shown_key not in skipped]
-        self._is_listed = self._subject is not None and self._subject.list_view == view.name
+        is_listed = bool(self._subjects) and view.name in (self._subjects[0].list_view, "overview")
+        self._marks_lead = bool(marked) and not is_listed
+        """Whether the view's own actions come first: marked partitions are meant, and not their whole topic."""
 
     @property
     def title(self) -> str:
-        if self._subject is None:
+        if self._marks_lead:
+            return f"{self._view.heading}: {counted(len(self._marked), 'marked row')}"
+        if not self._subjects:
             return self._view.heading
-        if self._is_listed and len(self._chosen) > 1:
-            return f"{len(self._chosen):,} marked {self._subject.list_view}"
-        return f"{self._subject.kind.capitalize()} {self._subject.name}"
+        kind, name = self._subjects[0]
+        return counted(len(self._subjects), f"marked {kind}") if self._subjects[1:] else f"{kind.capitalize()} {name}"
 
     def sources(self) -> Sequence[PolledSource]:
         """Return the sources of the present values."""
-        return subject_state(self._subject, self._view.store).sources if self._subject else ()
+        if self._subjects[1:]:
+            return (ACLS,)
+        return subject_state(self._subjects[0], self._view.store).sources if self._subjects else ()
+
+    def first_choice(self, entries: Sequence[MenuEntry]) -> MenuEntry:
+        """Return the entry for the cursor: the first that applies and destroys nothing. With several marks, an entry
+        that takes them all is preferred."""
+
+        def rank(entry: MenuEntry) -> tuple[bool, bool]:
+            takes_marks = entry.action.takes == SOME and len(entry.items) == len(self._marked) > 1
+            return not entry.present.applies, not takes_marks
+
+        return next((entry for entry in sorted(entries, key=rank) if not _is_destructive(entry.action)), entries[0])
 
     def entries(self) -> list[MenuEntry]:
         """An action keeps its key, unless an earlier entry has that key. An action without a key gets a digit."""
-        entries = self._of_subject()
+        of_subjects, of_view = self._of_subjects(), [self._of_view(action) for action in self._view_actions]
+        entries, others = (of_view, of_subjects) if self._marks_lead else (of_subjects, of_view)
         known = {word for entry in entries for word in (entry.action.name, entry.action.title)}
-        entries += [self._of_view(action) for action in self._view_actions if known.isdisjoint(action[:2])]
+        entries += [entry for entry in others if known.isdisjoint(entry.action[:2])]
         taken, digits = set(_MENU_KEYS), iter(_SPARE_KEYS)
         for index, entry in enumerate(entries):
             key = next((key for key in entry.action.key.split("|") if key not in taken), None) or next(digits, "")
@@ -62,25 +85,53 @@ class ActionMenu:
             entries[index] = entry._replace(key=key, present=self._obstacle(entry) or entry.present)
         return entries
 
-    def _of_subject(self) -> list[MenuEntry]:
-        if self._subject is None:
+    def _of_subjects(self) -> list[MenuEntry]:
+        if not self._subjects:
             return []
-        actions = [action for action in view_class(self._subject.list_view).actions if action.takes != NOTHING]
-        if self._is_listed and len(self._chosen) > 1:
-            return [MenuEntry("", action, self._chosen, PresentValue()) for action in actions]
-        _, row, values = subject_state(self._subject, self._view.store)
-        items = [{**row, **self._chosen[0]} if self._is_listed else row]
-        return [MenuEntry("", action, items, values.get(action.name, PresentValue())) for action in actions]
+        subject = self._subjects[0]
+        actions = [action for action in view_class(subject.list_view).actions if action.takes != NOTHING]
+        if self._subjects[1:]:
+            return self._of_several(actions)
+        _, row, values = subject_state(subject, self._view.store)
+        items = [{**row, **self._row} if self._row and subject.list_view == self._view.name else row]
+        scope = f"(whole {subject.kind} {subject.name})" if self._marks_lead else ""
+        return [MenuEntry("", action, items, _scoped(values.get(action.name), scope)) for action in actions]
+
+    def _of_several(self, actions: Sequence[Action]) -> list[MenuEntry]:
+        current, rows = subject_of(self._view, self._row), [subject.bare_row for subject in self._subjects]
+        obstacles = shared_obstacles(self._subjects, self._view.store)
+        every = counted(len(rows), f"{'whole ' * self._marks_lead}{self._subjects[0].kind}")
+
+        def entry(action: Action) -> MenuEntry:
+            scope = f"(only {current.kind} {current.name})" if current and action.takes == ONE else f"({every})"
+            items = action.rows(current.bare_row if current else None, rows)
+            return MenuEntry("", action, items, _scoped(obstacles.get(action.name), scope))
+
+        return [entry(action) for action in actions]
 
     def _of_view(self, action: Action) -> MenuEntry:
-        scope = "in this view" if action.takes == NOTHING else "marked rows" if self._chosen[1:] else "selected row"
-        return MenuEntry("", action, self._chosen, PresentValue(f"({scope})" if self._subject else ""))
+        items = action.rows(self._row, self._marked)
+        scope = "in this view" if action.takes == NOTHING else "marked rows" if items[1:] else "selected row"
+        return MenuEntry("", action, items, PresentValue(f"({scope})" if self._subjects or self._marked else ""))
 
     def _obstacle(self, entry: MenuEntry) -> PresentValue | None:
+        reason = entry.action.refusal_of_rows(len(self._marked if entry.items[1:] else entry.items))
         if entry.action.changes is not None and self._refusal:
-            return PresentValue("; ".join(filter(None, (entry.present.text, self._refusal))), applies=False)
-        if entry.action.takes != NOTHING and not entry.items:
-            return PresentValue("no row is selected", applies=False)
-        if entry.action.takes == ONE and len(entry.items) > 1:
-            return PresentValue(f"takes one row, and {len(entry.items):,} are marked", applies=False)
-        return None
+            reason = "; ".join(filter(None, (reason or entry.present.text, self._refusal)))
+        return PresentValue(reason, applies=False) if reason else None
+
+
+def _scoped(value: PresentValue | None, scope: str) -> PresentValue:
+    """Return the scope, if there is one, in place of the present value of an action that applies."""
+    return PresentValue(scope) if value is None or (scope and value.applies) else value
+
+
+def _is_destructive(action: Action) -> bool:
+    """Return whether the action may delete or stop something. An edit does nothing until a value is typed."""
+    if action.key in _ENDING_KEYS:
+        return True
+    if action.changes is None or action.shown_key == "e":
+        return False
+    noun, verb = action.changes
+    change = changes_of(noun).get(verb)
+    return change is None or change.risk is Risk.DESTRUCTIVE

@@ -44,6 +44,9 @@ class MenuScreen(Dialog[None]):
         super().__init__()
         self.menu = menu
         self._entries: list[MenuEntry] = []
+        self._proposed: str | None = None
+        """The action on which the menu has put the cursor."""
+        self._is_touched = False
         self._box = Vertical(classes="titled active")
         self._table = ItemTable(_COLUMNS, has_titles=False)
         self._last_line = LinesView(classes="bar")
@@ -68,6 +71,17 @@ class MenuScreen(Dialog[None]):
         set_title(self._box, [(shortened(neutral(self.menu.title), width - 6), "")])
         room = width - _FRAME_CELLS - max(len(entry.action.title) for entry in self._entries)
         self._table.show([_row(entry, room) for entry in self._entries])
+        self._place_cursor()
+
+    def _place_cursor(self) -> None:
+        """Put the cursor on the first choice. Later it only leaves an entry that turns out not to apply, and only
+        until the operator presses a key or selects an entry."""
+        row = self._table.current
+        if row is None or self._is_touched:
+            return
+        if self._proposed is None or (row["name"] == self._proposed and not row["entry"].present.applies):
+            self._proposed = self.menu.first_choice(self._entries).action.name
+            self._table.go_to_name(self._proposed)
 
     def on_item_table_moved(self, message: ItemTable.Moved) -> None:
         message.stop()
@@ -80,6 +94,7 @@ class MenuScreen(Dialog[None]):
     def on_key(self, event: events.Key) -> None:
         event.stop()
         event.prevent_default()
+        self._is_touched = True
         key = event.character if event.is_printable else event.key
         if key in ("escape", "q", "a"):
             self.close()

@@ -50,6 +50,16 @@ def subject_state(subject: SelectedSubject, store: ReadingStore) -> SubjectState
     return _STATES[subject.kind](subject.name, store)
 
 
+def shared_obstacles(subjects: Sequence[SelectedSubject], store: ReadingStore) -> PresentValues:
+    """Return the actions that apply to none of the subjects, as far as that is known without a read for each."""
+    if subjects[0].kind != "broker":
+        return {f"{subjects[0].list_view}.grant": _lacking(store, ACLS) or PresentValue()}
+    starts = (_broker(subject.name, store).values.get("brokers.start", PresentValue()) for subject in subjects)
+    if any(start.applies for start in starts):
+        return {}
+    return {"brokers.start": PresentValue("the brokers are running", applies=False)}
+
+
 def _unread(store: ReadingStore, source: PolledSource) -> PresentValue | None:
     """Return what stands for a value whose source has not answered. The action stays possible: its plan decides."""
     reading = store.reading(source.name)

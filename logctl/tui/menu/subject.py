@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from logctl.tui.control.marked_arguments import listing_view
 from logctl.tui.data.collect import Item
 from logctl.tui.screens.topic_page import TopicPage
 from logctl.tui.view import ResourceView
@@ -33,6 +35,17 @@ class SelectedSubject(NamedTuple):
     def row_name(self) -> str:
         return f"node-{self.name}" if self.kind == "broker" else self.name
 
+    @property
+    def bare_row(self) -> Item:
+        """A row of the list view with only the fields that identify the subject."""
+        return {"name": self.row_name, "id": int(self.name)} if self.kind == "broker" else {"name": self.name}
+
+
+def subjects_of(view: ResourceView, rows: Sequence[Item | None]) -> list[SelectedSubject]:
+    """Return the distinct subjects of the rows; none unless every row has a subject."""
+    subjects = dict.fromkeys(subject_of(view, row) for row in rows)
+    return [] if None in subjects else list(filter(None, subjects))
+
 
 def subject_of(view: ResourceView, row: Item | None) -> SelectedSubject | None:
     """Return the subject of the page, or else of the row under the cursor; None for rows of other kinds."""
@@ -45,7 +58,7 @@ def subject_of(view: ResourceView, row: Item | None) -> SelectedSubject | None:
         return SelectedSubject(kind, name.strip()) if kind in _KINDS else None
     if row is None:
         return None
-    list_view = f"{row['panel']}s" if view.name == "overview" and "panel" in row else view.name
+    list_view = listing_view(view.name, row)
     if list_view in _ROW_FIELDS:
         kind, field = _ROW_FIELDS[list_view]
         return SelectedSubject(kind, str(row[field]))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.listings.units import UNKNOWN, count_text, size_text
 from logctl.admin.nodes.listing import LISTED, described, listed_build
-from logctl.tui.control.actions import NOTHING, ONE, Action, changes, opens, opens_row
+from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard, changes, opens, opens_row
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, reasons
@@ -161,9 +161,22 @@ def load_columns(brokers: Callable[[], Sequence[Item]], cells: int) -> list[Tabl
     return [disk, relative("DATA", "size_bytes", size_text, 10), relative("LEADERS", "leaders", count_text, 3)]
 
 
-START: Final = changes(
-    "brokers.start", "Start", ("node", "start"), lambda items: {"nodes": [items[0]["id"]]}, "U", ONE, review=True
-)
+def _ids(argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
+    """The arguments of a change that takes the ids of the chosen nodes."""
+    return lambda items: {argument: [item["id"] for item in items]}
+
+
+def _drain(dashboard: Dashboard, items: Sequence[Item]) -> None:
+    """Open the form that drains the brokers. One reassignment for several moves no replica between them."""
+    from logctl.admin.changes.registry import find
+
+    if len(items) > 1:
+        dashboard.change(find("reassign", "execute"), _ids("drain")(items))
+    else:
+        dashboard.change(find("node", "drain"), _node(batch=None, throttle=None)(items))
+
+
+START: Final = changes("brokers.start", "Start", ("node", "start"), _ids("nodes"), "U", review=True)
 BALANCE: Final = changes(
     "brokers.balance", "Balance", ("reassign", "execute"), lambda items: {"balance": "bytes"}, "b", NOTHING
 )
@@ -196,7 +209,9 @@ class Brokers(ResourceView):
         ELECT,
         opens("brokers.logdirs", "Log directories", "logdirs", "I", "id"),
         opens_row("brokers.configs", "Settings", lambda item: ("configs", f"broker {item['id']}"), "s"),
-        changes("brokers.drain", "Drain", ("node", "drain"), _node(batch=None, throttle=None), "D", ONE),
+        changes("brokers.set", "Edit settings", ("config", "set"), _ids("broker"), "e", hint=False),
+        changes("brokers.restart", "Restart", ("node", "restart"), _ids("nodes"), "ctrl+r", hint=False),
+        Action("brokers.drain", "Drain", _drain, "D", SOME, ("node", "drain")),
         changes(
             "brokers.decommission",
             "Decommission",

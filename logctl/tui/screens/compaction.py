@@ -156,10 +156,8 @@ SIZES: Final = PolledSource("sizes of compacted topics", 10.0, _sizes, of_window
 
 
 def _to_change(items: Sequence[Item]) -> Mapping[str, Any]:
-    """The settings of the first as they are, to be edited."""
-    shown = ("min.cleanable.dirty.ratio", "max.compaction.lag.ms")
-    settings = [f"{name}={items[0][name]}" for name in shown if items[0][name] is not None]
-    return {"topic": [item["name"] for item in items], "settings": settings}
+    offered = {"min.cleanable.dirty.ratio": "Dirty ratio", "max.compaction.lag.ms": "Maximum lag"}
+    return {"topic": [item["name"] for item in items], "offered": offered}
 
 
 class Compaction(ResourceView):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from logctl.admin.listings.columns import plain
 from logctl.common.errors import UsageError
 from logctl.security.secrets import HIDDEN
-from logctl.tui.control.actions import ONE, Action, Dashboard, changes
+from logctl.tui.control.actions import Action, Dashboard, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
 from logctl.tui.read_view import ReadView
@@ -31,9 +31,8 @@ def _show_traces(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 def _to_edit(items: Sequence[Item]) -> Mapping[str, Any]:
-    [item] = items[:1]
-    value = "prompt:" if item["value"] == HIDDEN else item["value"]
-    return {"connector": item["connector"], "settings": {item["name"]: value}}
+    settings = {item["name"]: "prompt:" if item["value"] == HIDDEN else item["value"] for item in items}
+    return {"connector": items[0]["connector"], "settings": settings}
 
 
 def _to_remove(items: Sequence[Item]) -> Mapping[str, Any]:
@@ -46,7 +45,7 @@ class ConnectorSettingsView(ReadView):
     needs = "connector"
     read = "connector describe"
     actions = (
-        changes("connector-settings.set", "Edit", ("connector", "set"), _to_edit, "e", ONE),
+        changes("connector-settings.set", "Edit", ("connector", "set"), _to_edit, "e"),
         changes("connector-settings.unset", "Remove", ("connector", "set"), _to_remove, "ctrl+d"),
         Action("connector-settings.traces", "Stack traces", _show_traces, "I"),
     )

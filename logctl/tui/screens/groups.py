@@ -97,7 +97,7 @@ class GroupsView(ResourceView):
             "x",
             ONE,
         ),
-        changes("groups.grant", "Grant access", ("acl", "preset consumer"), names("group"), "A", ONE, hint=False),
+        changes("groups.grant", "Grant access", ("acl", "preset consumer"), names("group"), "A", hint=False),
         changes("groups.quota", "Limit its clients", ("quota", "set"), names("group"), "L", ONE, hint=False),
         changes(
             "groups.delete-offsets",
@@ -116,6 +116,7 @@ class GroupsView(ResourceView):
             ONE,
             hint=False,
         ),
+        changes("groups.set", "Edit settings", ("config", "set"), names("group"), hint=False),
     )
 
     def sources(self) -> Sequence[PolledSource]:

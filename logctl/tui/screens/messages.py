@@ -188,8 +188,6 @@ def _edit(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.write_actions import edit_and_resend
 
     app, browsing, browsed = cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"]
-    if len(items) > 1:
-        raise UsageError("only one record can be edited at a time", "press esc to deselect all marked records")
 
     def read_whole() -> str:
         whole = _whole(app, browsing)(browsed)
@@ -205,10 +203,6 @@ def _edit(dashboard: Dashboard, items: Sequence[Item]) -> None:
 def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.write_actions import write_copy
 
-    if len(items) > 1:
-        raise UsageError(
-            "only one record at a time can be copied to a topic", "press ctrl+e to export the marked records"
-        )
     write_copy(cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"])
 
 

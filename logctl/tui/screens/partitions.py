@@ -11,7 +11,7 @@ from logctl.admin.listings.columns import count, size
 from logctl.admin.listings.units import UNKNOWN, size_text
 from logctl.admin.topics.partition_listing import LISTED, MOVING, items_of
 from logctl.common.errors import UsageError
-from logctl.tui.control.actions import changes, opens
+from logctl.tui.control.actions import changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import of_metadata, reasons
 from logctl.tui.screens.topic_page import TopicPage, summary_source
@@ -210,8 +210,9 @@ def _meaning(item: Item, fault: str) -> str:
 
 
 def _to_move(items: Sequence[Item]) -> Mapping[str, Any]:
-    brokers = ",".join(map(str, items[0]["replicas"]))
-    return {"partitions": [item["name"] for item in items], "to": brokers}
+    """Return the partitions, with their brokers only if all have the same replicas."""
+    brokers, *others = {",".join(map(str, item["replicas"])) for item in items}
+    return {"partitions": [item["name"] for item in items], "to": None if others else brokers}
 
 
 class Partitions(TopicPage):
@@ -228,6 +229,7 @@ class Partitions(TopicPage):
             "E",
         ),
         changes("partitions.move", "Move replicas", ("reassign", "move"), _to_move, "M"),
+        changes("partitions.lead", "Choose the leader", ("partition", "transfer-leader"), names("partitions")),
         changes(
             "partitions.trim",
             "Delete old records",

@@ -81,7 +81,7 @@ _RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["ret
 
 
 def _to_alter(first_argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
-    return lambda items: {"topic": items[0]["name"], first_argument: None}
+    return lambda items: {**names("topic")(items), first_argument: None}
 
 
 def to_compact(items: Sequence[Item]) -> Mapping[str, Any]:
@@ -107,12 +107,12 @@ class Topics(ResourceView):
         opens("topics.readers", "Readers", "readers", "l"),
         opens("topics.clients", "Clients", "clients", "W"),
         changes("topics.move", "Move", ("reassign", "execute"), names("topic"), "M"),
-        changes("topics.retention", "Retention", ("topic", "alter"), _to_alter("config"), takes=ONE),
+        changes("topics.retention", "Retention", ("topic", "alter"), _to_alter("config")),
         changes("topics.trigger", "Compact now", ("compact", "trigger"), to_compact, "X", hint=False, review=True),
         changes("topics.grant", "Grant access", ("acl", "grant"), _to_grant, "A", hint=False),
         changes("topics.quota", "Limit its consumers", ("quota", "set"), names("topic"), "L", ONE, hint=False),
-        changes("topics.add-partitions", "Add partitions", ("topic", "alter"), _to_alter("partitions"), takes=ONE),
-        changes("topics.alter", "Edit", ("topic", "alter"), _to_alter("partitions"), "e", ONE),
+        changes("topics.add-partitions", "Add partitions", ("topic", "alter"), _to_alter("partitions")),
+        changes("topics.alter", "Edit", ("topic", "alter"), _to_alter("partitions"), "e"),
         changes("topics.empty", "Empty", ("topic", "trim"), _to_empty, review=True),
         changes("topics.delete", "Delete", ("topic", "delete"), names("topics"), "ctrl+d"),
         opens("topics.partitions", "Partitions", "partitions", "P", hint=False),

@@ -41,9 +41,8 @@ class UsersView(OptionalView):
             "users.grant",
             "Grant access",
             ("acl", "grant"),
-            lambda items: {"principal": [_principal(items[0])]},
+            lambda items: {"principal": [_principal(item) for item in items]},
             "A",
-            ONE,
         ),
         changes("users.quota", "Set a quota", ("quota", "set"), lambda items: {"user": items[0]["name"]}, "L", ONE),
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import pytest
@@ -80,6 +81,39 @@ def test_the_menu_shows_present_values_and_why_an_entry_does_not_apply(node):
         dash.wait_for("Edit topic orders")
         dash.wait_for("now 3 d")
         dash.wait_for("now delete")
+
+
+def test_marked_topics_get_one_retention_in_one_plan_and_one_undo_restores_each(node):
+    def logctl(words):
+        result = run_command(*words.split(), "-b", node.address)
+        assert result.code == 0, result
+        return result.out
+
+    def settings():
+        items = json.loads(logctl("config list --topic web-* -o json"))["settings"]
+        return {(item["entity_name"], item["name"]): item["value"] for item in items}
+
+    def plans():
+        return len(logctl("audit list -o name").splitlines())
+
+    for words in ("a --config retention.ms=1d --config retention.bytes=1GiB", "b --config retention.ms=3d", "c", "d"):
+        logctl(f"topic create web-{words}")
+    before, plans_before = settings(), plans()
+    with dashboard(node.address, size=(80, 24)) as dash:
+        dash.wait_for("web-d")
+        dash.press("/", *"web-", "enter", "space", "space", "space", "K")
+        dash.wait_for("Clone: takes one row, and 3 are marked; esc removes the marks")
+        dash.press("a")
+        dash.press(key_of(dash.wait_for("3 marked topics"), "Retention"))
+        dash.wait_for("differs: 1 d, 3 d, 7 d")
+        dash.press(*"9d", "enter")
+        dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_until(lambda: all(job.state.over for job in dash.app.jobs), "the end of the job")
+    assert settings() == before | {(f"web-{name}", "retention.ms"): "777600000" for name in "abc"}
+    assert plans() == plans_before + 1
+    logctl("audit undo last -y")
+    assert settings() == before
 
 
 def test_a_read_only_menu_opens_pages_and_refuses_changes(node):

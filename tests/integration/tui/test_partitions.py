@@ -70,7 +70,7 @@ def test_compacted_topics_are_listed_with_their_cleaning_settings(node):
         dash.wait_for("users")
         assert "orders" not in dash.wait_for("above 50% dirty")
         dash.press("e")
-        dash.wait_for("min.cleanable.dirty.ratio=0.5")
+        dash.wait_for("now 0.5")
 
 
 def test_plain_text_finds_compacted_topics_by_name_and_not_by_policy():

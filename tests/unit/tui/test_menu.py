@@ -11,12 +11,15 @@ from logctl.client.connection.link import Address
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.menu.entries import ActionMenu
+from logctl.tui.menu.menu_screen import MenuScreen
 from logctl.tui.view import view_class
 from logctl.tui.views import VIEWS
 
 
-def menu(view, argument="", rows=()):
-    return ActionMenu(view_class(view)(ReadingStore(), argument), rows[0] if rows else None, rows, "")
+def menu(view, argument="", rows=(), refusal=""):
+    return ActionMenu(
+        view_class(view)(ReadingStore(), argument), rows[0] if rows else None, rows if rows[1:] else (), refusal
+    )
 
 
 @pytest.mark.parametrize(
@@ -53,7 +56,53 @@ def test_a_topic_has_the_same_keys_on_each_of_its_pages():
 def test_an_action_for_one_row_does_not_apply_to_several():
     opened = menu("topics", rows=[{"name": "a"}, {"name": "b"}])
     applies = {entry.action.name: entry.present.applies for entry in opened.entries()}
-    assert (opened.title, applies["topics.delete"], applies["topics.alter"]) == ("2 marked topics", True, False)
+    assert (opened.title, applies["topics.delete"], applies["topics.clone"]) == ("2 marked topics", True, False)
+
+
+@pytest.mark.parametrize("view", ["topics", "overview", "compaction", "tiers", "partitions"])
+def test_the_actions_of_a_topic_take_the_topics_of_all_marked_rows(view):
+    opened = menu(view, rows=[{"name": name, "topic": name, "panel": "topic"} for name in "ab"])
+    [entry] = [entry for entry in opened.entries() if entry.action.name == "topics.retention"]
+    assert (entry.items, entry.present.applies) == ([{"name": "a"}, {"name": "b"}], True)
+
+
+def test_a_key_of_the_menu_means_the_marked_partitions_and_not_their_whole_group():
+    keys = {entry.key: entry.action.name for entry in menu("lag", "g", [{"name": "a:0"}, {"name": "a:1"}]).entries()}
+    assert (keys["R"], keys["ctrl+d"]) == ("lag.reset", "lag.delete-offsets")
+
+
+@pytest.mark.parametrize(
+    ("view", "names", "refusal", "first"),
+    [
+        ("topics", "a", "", "topics.messages"),
+        ("topics", "ab", "", "topics.move"),
+        ("topics", "ab", "read-only", "topics.messages"),
+        ("idle", "ab", "", "idle.messages"),
+        ("users", "ab", "", "users.grant"),
+        ("subjects", "", "", "subjects.new"),
+    ],
+)
+def test_the_menu_opens_on_an_action_that_applies_and_destroys_nothing(view, names, refusal, first):
+    opened = menu(view, rows=[{"name": name} for name in names], refusal=refusal)
+    assert opened.first_choice(opened.entries()).action.name == first
+
+
+def test_the_cursor_leaves_an_entry_that_stops_applying_only_until_a_key_is_pressed():
+    rows = [{"name": "a"}, {"name": "b"}]
+
+    def cursor_with(refusal):
+        screen.menu = menu("topics", rows=rows, refusal=refusal)
+        dash.app.call_from_thread(screen.refresh_from_store)
+        return screen.query_one("ItemTable").current["name"]
+
+    with replayed("topics") as dash:
+        for keys, expected in (((), "topics.messages"), (("down", "up"), "topics.move")):
+            screen = dash.app.call_from_thread(MenuScreen, menu("topics", rows=rows))
+            dash.app.call_from_thread(dash.app.push_screen, screen)
+            dash.wait_for("2 marked topics")
+            dash.press(*keys)
+            assert [cursor_with(refusal) for refusal in ("", "read-only", "")] == ["topics.move", expected, expected]
+            dash.press("escape")
 
 
 def test_no_view_takes_the_key_of_the_menu():
