@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from logctl.admin.changes.history import JournalledPlan, read_history
+from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.reading import current_record
 from logctl.admin.changes.undo import has_undo
+from logctl.admin.contexts.session import Session
 from logctl.admin.runner import Origin, plan_resume, plan_undo
 from logctl.common.errors import Declined
 from logctl.tui.data.journal_feed import listed_record
@@ -23,6 +26,18 @@ def undo(dashboard: DashboardApp, plan_id: str, cluster_id: str | None = None) -
     command = dashboard.shell_command(f"logctl audit undo {plan_id}")
     dashboard.jobs.start(
         f"undo {plan_id}", command, lambda session: plan_undo(session, current_record(session, record), Origin(command))
+    )
+
+
+def undo_unlisted(dashboard: DashboardApp, plan_id: str) -> None:
+    """Take back a plan that the list of changes may not have read yet. The job looks the plan up."""
+
+    def record(session: Session) -> JournalledPlan:
+        return read_history(journal_to_read(session.cluster, whole=True)).find(plan_id)
+
+    command = dashboard.shell_command(f"logctl audit undo {plan_id}")
+    dashboard.jobs.start(
+        f"undo {plan_id}", command, lambda session: plan_undo(session, record(session), Origin(command))
     )
 
 

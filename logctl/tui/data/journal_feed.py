@@ -8,11 +8,8 @@ from typing import Final
 from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.listing import listed
-from logctl.admin.changes.team.journals import journal_to_read
+from logctl.admin.changes.team.journals import journal_to_read, journal_version
 from logctl.admin.changes.team.reading import skipped_text
-from logctl.admin.sharing.mark import is_shared
-from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
 from logctl.client.routing import Cluster
 from logctl.tui.data.collect import ReadItems
 
@@ -25,7 +22,7 @@ class _JournalFeed:
         self._lock = threading.Lock()
 
     def read(self, cluster: Cluster) -> ReadItems:
-        version = _version(cluster)
+        version = journal_version(cluster)
         with self._lock:
             if version != self._version or self._has_lost_a_runner(cluster):
                 self._parse(cluster)
@@ -60,12 +57,3 @@ def listed_record(plan_id: str, cluster_id: str | None) -> JournalledPlan:
     UsageError."""
     record = _feeds[cluster_id].records.get(plan_id) if cluster_id in _feeds else None
     return record if record and record.is_shared else read_history(Journal()).find(plan_id)
-
-
-def _version(cluster: Cluster) -> object:
-    """Return a value that changes with each new entry, and when an outage begins or ends."""
-    path = Journal().path
-    status = path.stat() if path.exists() else None
-    tables = [table_of(cluster, place) for place in (OPEN_WORK, HISTORY)] if is_shared(cluster) else []
-    ends = [None if table.refresh(cluster) else (table.topic_id, table.offset) for table in tables]
-    return path, status and (status.st_mtime_ns, status.st_size), ends

@@ -133,7 +133,7 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     whole = {**health, "checks": []}
     findings = whole.pop("findings")
     whole |= partition_counts(view)._asdict()
-    whole["incidents"] = incidents.add(report.observed, health["causes"])
+    whole["incidents"] = incidents.add(report.observed, health["causes"], session.cluster)
     whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view).items()}
     whole["moves"] = _moves(view)
     if (progress := view.move_progress) and progress.total_bytes:

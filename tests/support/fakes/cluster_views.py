@@ -57,7 +57,10 @@ def causes(view=SOUND, **evidence):
     found = causes_of(Evidence(view, judge(view), NOW_MS, **evidence))
     assert len({cause["name"] for cause in found}) == len(found)
     for remedy in (remedy for cause in found for remedy in cause["remedies"] if remedy["change"]):
-        find(*remedy["change"].split(" ", 1)).operation(remedy["arguments"]).check()
+        if remedy["change"] == "audit undo":
+            assert remedy["command"] == f"logctl audit undo {remedy['arguments']['plan_id']}"
+        else:
+            find(*remedy["change"].split(" ", 1)).operation(remedy["arguments"]).check()
     return found
 
 

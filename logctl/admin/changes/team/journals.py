@@ -6,6 +6,7 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.mark import is_shared, warn_of_missing_mark
+from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
 from logctl.client.routing import Cluster
 
 
@@ -36,3 +37,16 @@ def journal_to_read(cluster: Cluster, *, whole: bool = False) -> Journal:
     journal = MergedJournal(cluster, whole=whole)
     journal.closed_ids -= unpublished_ids(cluster)
     return journal
+
+
+def journal_version(cluster: Cluster | None) -> object:
+    """Return a value that changes with each new entry, and when an outage begins or ends. Without a cluster, only this
+    machine's entries count."""
+    path, ends = Journal().path, []
+    status = path.stat() if path.exists() else None
+    if cluster is not None and is_shared(cluster):
+        from logctl.admin.sharing.tables import table_of
+
+        tables = [table_of(cluster, place) for place in (OPEN_WORK, HISTORY)]
+        ends = [None if table.refresh(cluster) else (table.topic_id, table.offset) for table in tables]
+    return path, status and (status.st_mtime_ns, status.st_size), ends

@@ -279,7 +279,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
             for entry, row in rows
         ),
         "lost_records": sum(entry.lost for entry in lag.partitions),
-        "quota": judged.quota,
+        "quota": str(judged.quota) if judged.quota else None,
         "share": group_figures(lag.partitions) if lag.group.kind == "share" else None,
         "repartition_lag": lag.repartition_lag,
         "offsets_expiry": expiry_item(expiry),

@@ -6,7 +6,7 @@ The model sends no request and reads no clock, so the same samples always give t
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.groups.lag.history import GroupHistory
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
@@ -18,15 +18,18 @@ from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.listings.units import duration_text
 from logctl.client.admin.group_kinds import SHARE
 
+if TYPE_CHECKING:
+    from logctl.admin.groups.lag.quotas import ReachedQuota
+
 
 class JudgedGroup(NamedTuple):
-    """A group with its verdict, and one for each of its partitions in their order. `quota`: names the quota that holds
+    """A group with its verdict, and one for each of its partitions in their order. `quota`: the quota that holds
     the group back."""
 
     found: GroupLag
     verdict: LagVerdict
     partitions: tuple[LagVerdict, ...]
-    quota: str | None = None
+    quota: ReachedQuota | None = None
 
 
 class LagModel:

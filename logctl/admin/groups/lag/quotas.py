@@ -21,7 +21,7 @@ from logctl.admin.groups.lag.verdict import LagVerdict
 if TYPE_CHECKING:
     from logctl.admin.groups.lag.measure import GroupLag
     from logctl.admin.quotas.explanations import AppliedLimit
-    from logctl.admin.quotas.quotas import Quota
+    from logctl.admin.quotas.quotas import Quota, Subject
 
 _REACHED: Final = 0.7
 _KEPT_S: Final = 65.0
@@ -30,8 +30,20 @@ _EXCEEDED_S: Final = 50.0
 _EXPLAINED: Final = (None, "catching-up", "lag-growing", "overdue", "stuck-consumer", "never-committed")
 
 
+class ReachedQuota(NamedTuple):
+    """The consumer_byte_rate that holds a group back."""
+
+    subject: Subject
+    rate: float
+
+    def __str__(self) -> str:
+        from logctl.admin.quotas.quotas import limit_text
+
+        return f"{CONSUMER_RATE} {limit_text(CONSUMER_RATE, self.rate)} of {self.subject.phrase}"
+
+
 class _Finding(NamedTuple):
-    quota: str
+    quota: ReachedQuota
     first_s: float
     last_s: float
 
@@ -45,14 +57,18 @@ class QuotaTracker:
 
     def add(self, at_s: float, groups: Sequence[JudgedGroup], quotas: Sequence[Quota], probes: ClusterProbes) -> None:
         """Compare the quotas with the traffic of the groups that lag."""
+        in_force = {ReachedQuota(quota.subject, quota.limits[CONSUMER_RATE]) for quota in quotas}
         self._reached, self._exceeded = (
-            {name: finding for name, finding in findings.items() if quotas and at_s - finding.last_s < _KEPT_S}
+            {
+                name: finding
+                for name, finding in findings.items()
+                if finding.quota in in_force and at_s - finding.last_s < _KEPT_S
+            }
             for findings in (self._reached, self._exceeded)
         )
         by_name = {judged.found.group.name: judged for judged in groups}
         for client_id, by_group in _byte_rates(groups).items():
             from logctl.admin.quotas.explanations import names_of
-            from logctl.admin.quotas.quotas import limit_text
 
             if not (limits := _limits(quotas, client_id)):
                 continue
@@ -63,7 +79,7 @@ class QuotaTracker:
             used = probes.quota_usage(names_of(None, client_id, None))
             if not (used and used.pause_ms) and (used.rate if used else rate) < _REACHED * limit:
                 continue
-            finding = _Finding(f"{CONSUMER_RATE} {limit_text(CONSUMER_RATE, limit)} of {subject.phrase}", at_s, at_s)
+            finding = _Finding(ReachedQuota(subject, limit), at_s, at_s)
             for name, rates in by_group.items():
                 self._reached[name] = finding
                 if sum(written for _, written in rates) > limit * min(

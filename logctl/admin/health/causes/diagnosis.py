@@ -51,12 +51,14 @@ def causes_of(evidence: Evidence) -> list[Cause]:
     return sorted(with_mutes(causes, evidence.mutes), key=lambda cause: _rank(evidence, cause))
 
 
-def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int]:
-    """The level that the cause contributes to the verdict, its severity if it contributes none, and its kind."""
+def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int, int]:
+    """The level that the cause contributes to the verdict, its severity if it contributes none, its kind and its
+    extent. Groups come in the order of their records."""
     level = "info" if cause["kind"].startswith(("group-", "change-")) else cause["severity"]
     if cause["kind"] == "change-abandoned" and any(found.check == "forgotten-throttles" for found in evidence.findings):
         level = cause["severity"]  # before the throttle's cause: ending the change also removes its throttle
     if cause["kind"] == "disk-filling":
         level = severity_of(finding for finding in evidence.findings if finding_text(finding) in cause["effects"])
     severity = cause["severity"] if level == "info" else level
-    return LEVELS.index(level), LEVELS.index(severity), KINDS.index(cause["kind"])
+    extent = 0 if cause["kind"].startswith("group-") else cause["extent"]
+    return LEVELS.index(level), LEVELS.index(severity), KINDS.index(cause["kind"]), -extent

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.changes.journal import Journal
 from logctl.admin.configs.losses import SHORT_RETENTION_MS, future_loss_text
+from logctl.admin.health.causes.authors import PlanReader, origin_text, planned_ms
 from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy
 from logctl.admin.health.causes.retention import read_retention
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.history import JournalledPlan
 
 MIN_AGE_MS: Final = 60_000
 """The lowest retention.ms that a remedy offers."""
@@ -27,36 +29,45 @@ class EmergencyLimitReader:
     """Reads the journal when it has changed, and once a minute the settings of the topics that it names."""
 
     def __init__(self) -> None:
-        self._journal_state: object = None
+        self._reader = PlanReader()
+        self._plans: list[JournalledPlan] = []
         self._checked_ms = 0
         self._limits: dict[str, EmergencyLimits] = {}
 
-    def read(self, cluster: Cluster, now_ms: int, deadline: Deadline) -> Mapping[str, EmergencyLimits]:
-        """Return the limits that are in force, by topic. Raises OSError if there is no journal."""
-        journal, limits = Journal(), self._limits
-        state = journal.path.stat().st_size, cluster.cluster_id
-        if state != self._journal_state:
-            limits = _journalled(journal, cluster.cluster_id)
+    def read(self, cluster: Cluster, evidence: Evidence, deadline: Deadline) -> Mapping[str, EmergencyLimits]:
+        """Return the limits that are in force, by topic. The team's journal is read only while a topic with a backlog
+        or on a filling volume has a short retention, or while limits are in force. Raises LogctlError, OSError."""
+        limits, now_ms = self._limits, evidence.now_ms
+        is_short = any(MIN_AGE_MS <= rules.retention_ms < SHORT_RETENTION_MS for rules in evidence.retention.values())
+        plans = self._reader.read(cluster, of_team=is_short or bool(limits))
+        if plans is not self._plans:
+            limits = _journalled(plans)
         elif now_ms - self._checked_ms < _RECHECK_MS:
             return limits
         recent = [topic for topic, limit in limits.items() if now_ms - limit.set_ms < _RECENT_MS]
         retention = read_retention(cluster, recent, deadline) if recent else {}
         self._limits = {topic: left for topic, rules in retention.items() if (left := _in_force(limits[topic], rules))}
-        self._journal_state, self._checked_ms = state, now_ms
+        self._plans, self._checked_ms = plans, now_ms
         return self._limits
 
 
-def _journalled(journal: Journal, cluster_id: str | None) -> dict[str, EmergencyLimits]:
+def _journalled(plans: Iterable[JournalledPlan]) -> dict[str, EmergencyLimits]:
     """Return the last change of each topic that has the form of the remedy."""
     limits = {}
-    for entry in filter(None, journal.entries()):
+    for record in plans:
         with suppress(LookupError, TypeError, ValueError):
-            [step] = entry["plan"]["steps"]
-            if entry["plan"]["cluster_id"] == cluster_id and _is_remedy(step):
-                set_ms = int(datetime.fromisoformat(entry["at"]).timestamp() * 1000)
-                topic, former = step["arguments"]["name"], step["undo"]["arguments"]["changes"]
-                limits[topic] = EmergencyLimits(set_ms, step["arguments"]["changes"], former)
+            [step] = record.document["steps"]
+            if _is_remedy(step):
+                settings, former = step["arguments"]["changes"], step["undo"]["arguments"]["changes"]
+                if not record.is_foreign or _only_lowers(settings, former):
+                    limit = EmergencyLimits(planned_ms(record), settings, former, origin_text(record))
+                    limits[step["arguments"]["name"]] = limit
     return limits
+
+
+def _only_lowers(settings: Mapping[str, str], former: Mapping[str, str | None]) -> bool:
+    """Return whether no former value is lower, so that another machine's claim cannot make a remedy delete more."""
+    return not any(former[name] is not None and 0 <= int(former[name] or 0) < int(settings[name]) for name in settings)
 
 
 def _is_remedy(step: Mapping[str, Any]) -> bool:
@@ -100,7 +111,7 @@ def emergency_limit_causes(evidence: Evidence) -> Iterator[Cause]:
             "info",
             f"topic {topic}",
             f"Topic {topic} keeps deleting new records",
-            f"a short retention is still in force (set from this machine): new records are deleted {loss}",
+            f"a short retention is still in force (set {limits.origin}): new records are deleted {loss}",
             hint="if the limits were set to free a disk, take all of them back once the space is free",
             remedies=restoring_remedies(topic, limits),
             since_ms=limits.set_ms,

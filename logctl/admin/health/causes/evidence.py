@@ -15,8 +15,10 @@ from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.history import JournalledPlan
     from logctl.admin.groups.dead_letters import DeadLetterTopic
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.groups.lag.quotas import ReachedQuota
     from logctl.admin.groups.lag.verdict import LagVerdict
     from logctl.admin.groups.offset_expiry import OffsetExpiry
     from logctl.admin.health.causes.growth import Growth
@@ -72,12 +74,12 @@ class RetentionRules(NamedTuple):
 
 
 class Backlog(NamedTuple):
-    """The partitions on which a group does not keep up. `quota`: names the quota that holds the group back."""
+    """The partitions on which a group does not keep up. `quota`: the quota that holds the group back."""
 
     group: str
     members: int
     partitions: tuple[tuple[PartitionLag, LagVerdict], ...]
-    quota: str | None = None
+    quota: ReachedQuota | None = None
     unmeasured: tuple[PartitionLag, ...] = ()
     """All partitions of the group that may hold records, and whose lag is unknown."""
     is_committing: bool = False
@@ -88,19 +90,30 @@ class Backlog(NamedTuple):
         return count_unread([*(entry for entry, _ in judged if not entry.is_unmeasured), *self.unmeasured])
 
 
+class Onset(NamedTuple):
+    """When a group's backlog began. `is_minimum`: the backlog may be older. `burst_records`: of the burst of writes
+    that began the backlog, or 0."""
+
+    at_ms: int
+    is_minimum: bool = False
+    burst_records: int = 0
+
+
 class ProducerQuota(NamedTuple):
-    """The default producer_byte_rate of clients. `set_ms`: when this machine set the rate, if it did so recently."""
+    """The default producer_byte_rate of clients. `set_ms`: when a journalled change set the rate, if recently."""
 
     rate: float
     set_ms: int | None = None
+    origin: str = "from this machine"
 
 
 class EmergencyLimits(NamedTuple):
-    """A short retention that this machine set on a topic. `former`: the values before; None for an inherited value."""
+    """A short retention that an operator set on a topic. `former`: the values before; None for an inherited value."""
 
     set_ms: int
     settings: Mapping[str, str]
     former: Mapping[str, str | None]
+    origin: str = "from this machine"
 
 
 class Evidence(NamedTuple):
@@ -142,6 +155,9 @@ class Evidence(NamedTuple):
     """The groups whose offsets, ends and retention were all read."""
     previous_causes: Sequence[Cause] = ()
     unfinished_work: Sequence[Cause] = ()
+    onsets: Mapping[str, Onset] = MappingProxyType({})
+    plans: Sequence[JournalledPlan] = ()
+    """The team's changes, while a quota holds a group back."""
 
 
 class Unexplained:

@@ -21,6 +21,7 @@ from logctl.admin.health.causes.hooks import GroupAdvice
 from logctl.admin.health.causes.merging import with_groups_merged
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.causes.settings import duration_setting
+from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.plugins import hooks
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
     Judged = tuple[PartitionLag, LagVerdict]
 
 _HOUR_MS: Final = 3_600_000
+_PAST_STEP_MS: Final = 60_000
+"""The replayed past dates a standstill to within this time."""
 _SHOWN_PARTITIONS: Final = 5
 _STALL_TITLES: Final[Mapping[str | None, str]] = {
     "never-committed": "is stalled before its first commit",
@@ -50,20 +53,24 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
     for whole in sorted(evidence.backlogs, key=_affected_records, reverse=True):
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
-        standing = _full_window(evidence, backlog) or _throttled(backlog) or _stalled(evidence, backlog)
+        standing = _full_window(evidence, backlog) or _throttled(evidence, backlog) or _stalled(evidence, backlog)
         standing = standing or _unowned(evidence, backlog) or _repeating(evidence, backlog)
         if not (standing or losing):
-            standing = (
-                _stopped(evidence, backlog) or _overdue(backlog) or _slow(backlog) or _suspected(evidence, backlog)
-            )
+            standing = _stopped(evidence, backlog) or _overdue(backlog) or _slow(evidence, backlog)
+            standing = standing or _suspected(evidence, backlog) or burst_note(evidence, backlog)
+        if standing:
+            _date(standing, evidence, backlog)
         if standing and not backlog.partitions[0][0].is_shared:
             history = ["group", "history", *positional(backlog.group)]
             standing["remedies"].append(read_remedy("show the group's history", history))
         expiring = expiring_offsets(evidence, backlog)
         for found in filter(None, (standing, losing, expiring, _redelivering(backlog), _unsubscribed(whole))):
+            found["extent_text"] = found["extent_text"] or _lag_text(backlog)
             for advice in hooks(lambda plugin: plugin.group_advice, GroupAdvice):
                 advice.amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
+    lost = {f"group {backlog.group}": _lost_records(backlog) for backlog in evidence.backlogs}
+    by_kind.get("group-losing-records", []).sort(key=lambda found: -lost.get(found["subject"], 0))
     for causes in by_kind.values():
         notes = []
         for entry in causes:
@@ -74,13 +81,37 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         yield from with_groups_merged(notes)
 
 
+def _affected(backlog: Backlog) -> Sequence[Judged]:
+    """Return the partitions with a fault, or else all."""
+    return [judged for judged in backlog.partitions if judged[1].word not in ("ok", None)] or backlog.partitions
+
+
 def _affected_records(backlog: Backlog) -> int:
-    """Count the unread records of the partitions with a fault, or else of all."""
-    faulty = [judged for judged in backlog.partitions if judged[1].word not in ("ok", None)]
     return sum(
-        (entry.end or 0) - (entry.start or 0) if entry.lag is None else entry.lag
-        for entry, _ in faulty or backlog.partitions
+        (entry.end or 0) - (entry.start or 0) if entry.lag is None else entry.lag for entry, _ in _affected(backlog)
     )
+
+
+def _lost_records(backlog: Backlog) -> int:
+    return sum(entry.lost for entry, _ in backlog.partitions)
+
+
+def _lag_text(backlog: Backlog) -> str:
+    unread = backlog.unread(_affected(backlog))
+    return f"lag {'≥' if unread.is_minimum else ''}{unread.known:,}" if unread.known else ""
+
+
+def _date(found: Cause, evidence: Evidence, backlog: Backlog) -> None:
+    """Give a cause its beginning: the onset of a slow group's backlog, or else the start of the standstill. A
+    standstill may be older if the next record is."""
+    entry, verdict = _oldest(_affected(backlog))
+    if found["kind"] == "group-falling-behind" and (onset := evidence.onsets.get(backlog.group)):
+        found["since_ms"], found["may_be_older"] = onset.at_ms, onset.is_minimum
+    elif found["kind"] == "group-falling-behind":
+        found["may_be_older"] = True
+    elif verdict.still_s and found["severity"] != "info":
+        since_ms = found["since_ms"] = found["since_ms"] or evidence.now_ms - round(verdict.still_s * 1000)
+        found["may_be_older"] = (entry.oldest_ms or 0) < since_ms - _PAST_STEP_MS
 
 
 def _delay_advice(backlog: Backlog) -> str:
@@ -317,20 +348,11 @@ def _name(entry: PartitionLag) -> str:
 # -- a group that reads too little -------------------------------------------------------------------------------------
 
 
-def _throttled(backlog: Backlog) -> Cause | None:
+def _throttled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind", "stalled")]
     if not (slow and backlog.quota):
         return None
-    return cause(
-        "group-falling-behind",
-        "warning",
-        f"group {backlog.group}",
-        f"Group {backlog.group} is held back by a quota",
-        f"its members have reached the {backlog.quota}",
-        hint="raise the quota, or give the consumers a client id of their own",
-        effects=_partition_effects(slow),
-        remedies=[read_remedy("list the quotas", ["quota", "list"])],
-    )
+    return quota_cause(evidence, backlog.group, backlog.quota, _partition_effects(slow))
 
 
 def _overdue(backlog: Backlog) -> Cause | None:
@@ -351,13 +373,13 @@ def _overdue(backlog: Backlog) -> Cause | None:
     )
 
 
-def _slow(backlog: Backlog) -> Cause | None:
+def _slow(evidence: Evidence, backlog: Backlog) -> Cause | None:
     slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
     if not slow:
         return None
     unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
     is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
-    progress = slow[0][1].progress
+    progress, burst = slow[0][1].progress, burst_text(evidence, backlog.group)
     hint = MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS
     if not is_growing:
         hint += f"; if the group is late by design, {_delay_advice(backlog)}"
@@ -366,7 +388,7 @@ def _slow(backlog: Backlog) -> Cause | None:
         "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} {_STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
-        unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
+        (f"{burst}; " if burst else "") + unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
         hint=STALL_ADVICE.get(progress, hint),
         effects=_partition_effects(slow),
     )
@@ -425,6 +447,7 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
         hint="start the consumer that reads these records, or delete the offsets if the group no longer needs them",
         effects=_partition_effects(left),
         remedies=[change_remedy("delete the offsets", "group delete-offsets", group=backlog.group, topic=topics)],
+        extent_text=_lag_text(backlog._replace(partitions=tuple(left), unmeasured=unmeasured)),
     )
 
 
@@ -439,7 +462,7 @@ def _lost(backlog: Backlog) -> Cause | None:
     for entry, _ in behind:
         numbers.setdefault(entry.topic, []).append(str(entry.partition))
     topics = [f"{topic}:{','.join(partitions)}" for topic, partitions in numbers.items()]
-    lost = sum(entry.lost for entry, _ in behind)
+    lost = _lost_records(backlog)
     hint = (
         "after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "
         "'latest' also skips the unread records that still exist"
@@ -460,6 +483,7 @@ def _lost(backlog: Backlog) -> Cause | None:
         hint=hint,
         effects=_partition_effects(behind),
         remedies=remedies,
+        extent_text=f"{lost:,} lost",
         extent=2,  # a mute of the warning before the loss must not cover the loss
     )
 

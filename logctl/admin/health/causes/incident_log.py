@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import datetime
 from functools import partial
 from typing import Any, Final
 
-from logctl.admin.changes.history import DONE, HANDED_OVER, JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.registry import find
+from logctl.admin.changes.history import DONE, HANDED_OVER
+from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.incidents import (
     ACTIVE,
@@ -18,16 +16,16 @@ from logctl.admin.health.causes.incidents import (
     RESOLVED,
     HealthRound,
     Incident,
-    MadeChange,
     advance,
     meaning,
-    options_of,
 )
-from logctl.admin.health.causes.model import UNCHECKED_MARK, Cause
+from logctl.admin.health.causes.made_changes import MadeChange, ended_ms, made_change
+from logctl.admin.health.causes.model import UNCHECKED_MARK, UNDO, Cause
 from logctl.admin.health.causes.recovery import measure_recovery
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.admin.plugins import plugins
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 _TITLES: Final[dict[str, tuple[str, ...]]] = {
@@ -49,19 +47,21 @@ _OUT_OF_SYNC: Final = "other cluster replication"
 
 
 class IncidentLog:
-    """Reads this machine's journal, which ticks off the steps, only when the journal has changed."""
+    """Reads the journal, which ticks off the steps, only while a problem has a remedy that changes the cluster."""
 
     def __init__(self) -> None:
         self._incidents: list[Incident] = []
+        self._plans = PlanReader()
         self._journal_state: object = None
         self._changes: list[MadeChange] = []
 
-    def add(self, evidence: Evidence, causes: Sequence[Cause]) -> list[dict[str, Any]]:
-        """Take the next round, and return a row for each incident."""
+    def add(self, evidence: Evidence, causes: Sequence[Cause], cluster: Cluster | None = None) -> list[dict[str, Any]]:
+        """Take the next round, and return a row for each incident. Without a cluster, no step is ticked."""
         if self._is_catching_up(evidence.view, causes):
             causes = [cause for cause in causes if cause["name"] != _OUT_OF_SYNC]
-        with suppress(LogctlError, OSError):
-            self._read_changes(evidence.view.cluster_id)
+        if cluster is not None:
+            with suppress(LogctlError, OSError):
+                self._read_changes(cluster, of_team=not evidence.view.silent)
         health = HealthRound(evidence.now_ms, causes, partial(measure_recovery, evidence), self._changes)
         self._incidents = advance(self._incidents, health)
         return [incident_row(incident) for incident in self._incidents]
@@ -80,49 +80,20 @@ class IncidentLog:
         lagging = {f"broker {broker}" for partition in partitions for broker in missing(partition)}
         return bool(lagging) and lagging <= returned and all(cause["name"] != _OUT_OF_SYNC for cause in ongoing)
 
-    def _read_changes(self, cluster_id: str | None) -> None:
+    def _read_changes(self, cluster: Cluster, *, of_team: bool) -> None:
         ongoing = [incident for incident in self._incidents if incident.state != RESOLVED and not incident.is_note]
         commands = {command for incident in ongoing for step in incident.steps if (command := step.remedy["change"])}
         if not commands:
             return
-        journal = Journal()
-        status = journal.path.stat()
-        if self._journal_state == (state := (status.st_size, status.st_mtime_ns, commands)):
+        plans = self._plans.read(cluster, of_team=of_team)
+        if self._journal_state == (plans, commands):
             return
-        self._journal_state = state
-        actions = {command: set(find(*command.split(" ", 1)).actions.split()) for command in commands}
+        self._journal_state, self._changes = (plans, commands), []
         since_ms = min(incident.seen_ms for incident in ongoing)
-        changes = []
-        for plan in read_history(journal).records:
-            is_made = plan.state in (DONE, HANDED_OVER) and plan.cluster_id in (cluster_id, None) and not plan.undoes
-            with suppress(LogctlError, ValueError):
-                if is_made and _ended_ms(plan) >= since_ms:
-                    changes.append(_made_change(plan, actions))
-        self._changes = changes
-
-
-def _ended_ms(plan: JournalledPlan) -> int:
-    return int(datetime.fromisoformat(plan.changed_at).timestamp() * 1000) + 999  # the journal may lack milliseconds
-
-
-def _made_change(plan: JournalledPlan, actions: dict[str, set[str]]) -> MadeChange:
-    content = plan.plan()
-    planned = {step.action for step in content.steps}
-    resources = {change.resource for change in content.changes}.union(*(step.about for step in content.steps))
-    return MadeChange(
-        _ended_ms(plan),
-        plan.title,
-        frozenset(command for command, of_command in actions.items() if planned & of_command),
-        tuple(sorted(resource.name for resource in resources)),
-        frozenset(
-            name
-            for _, before, after in content.changes
-            for part in ("configs", "limits")
-            for name, value in (after or {}).get(part, {}).items()
-            if value != (before or {}).get(part, {}).get(name)
-        ),
-        frozenset(options_of(plan.command)),
-    )
+        for plan in plans:
+            with suppress(LogctlError, ValueError, AttributeError):  # another machine may have written any state
+                if plan.state in (DONE, HANDED_OVER) and ended_ms(plan) >= since_ms:
+                    self._changes.append(made_change(plan, commands - {UNDO}))
 
 
 def incident_row(incident: Incident) -> dict[str, Any]:

@@ -12,14 +12,13 @@ A step that no longer applies is remembered, because a change may still be carry
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from itertools import count
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.health.causes.model import Cause, Remedy
+from logctl.admin.health.causes.made_changes import MadeChange, carries_out, targets_of
+from logctl.admin.health.causes.model import Cause, Remedy, undone_plan
 from logctl.admin.health.causes.producer_quota import without_quota_removal
-from logctl.admin.plugins import plugins
 
 IncidentState = Literal["active", "recovering", "resolved"]
 ACTIVE: Final = "active"
@@ -28,28 +27,6 @@ RESOLVED: Final = "resolved"
 RESOLVED_KEPT_MS: Final = 30 * 60_000
 RESOLVED_MAX: Final = 10
 _NOTE_KEPT_MS: Final = 20_000
-_TARGET_ARGUMENTS: Final = (
-    "groups",
-    "nodes",
-    "drain",
-    *(name for plugin in plugins() if plugin.check for name in plugin.check.target_arguments),
-    "transactional_id",
-    "topic",
-    "topics",
-)
-
-
-class MadeChange(NamedTuple):
-    """A finished plan of the journal. `commands`: the changes that can plan its steps, such as 'node start'.
-    `resources`: the names of its resources. `settings`: the configs and quota limits that it changed. `options`: of its
-    command line, which only the dashboard journals."""
-
-    at_ms: int
-    title: str
-    commands: frozenset[str]
-    resources: tuple[str, ...]
-    settings: frozenset[str] = frozenset()
-    options: frozenset[str] = frozenset()
 
 
 class RemedyStep(NamedTuple):
@@ -159,39 +136,19 @@ def meaning(remedy: Remedy) -> tuple[str, ...]:
     differ in their first setting."""
     if remedy["change"] is None:
         return tuple(remedy["command"].split()[1:3])
-    return remedy["change"], *list(remedy["arguments"].get("settings", ()))[:1], *_targets(remedy)
-
-
-def _targets(remedy: Remedy) -> list[str]:
-    names = next(filter(None, map(remedy["arguments"].get, _TARGET_ARGUMENTS)), ())
-    return [names] if isinstance(names, str) else [str(name) for name in names]
+    if plan_id := undone_plan(remedy):
+        return remedy["change"], plan_id
+    return remedy["change"], *list(remedy["arguments"].get("settings", ()))[:1], *targets_of(remedy)
 
 
 def _ticked(incident: Incident, health: HealthRound) -> Incident:
     changes = [change for change in health.changes if change.at_ms >= incident.seen_ms]
 
     def ticked(step: RemedyStep) -> RemedyStep:
-        matching = (change for change in reversed(changes) if _carries_out(change, step.remedy))
+        matching = (change for change in reversed(changes) if carries_out(change, step.remedy, incident.cause["kind"]))
         return step._replace(done_by=next(matching, step.done_by))
 
     return incident._replace(steps=tuple(map(ticked, incident.steps))) if changes else incident
-
-
-def _carries_out(change: MadeChange, remedy: Remedy) -> bool:
-    if remedy["change"] not in change.commands:
-        return False
-    settings = [*remedy["arguments"].get("settings", ()), *remedy["arguments"].get("limits", ())]
-    if not change.settings.issuperset(settings[:1]):
-        return False
-    if remedy["change"] == "reassign execute":  # every goal is planned as the same moves
-        return options_of(remedy["command"])[0] in change.options
-    patterns = [rf"(?<![\w.-]){re.escape(name)}(?![\w.-])" for name in _targets(remedy)]
-    return all(any(re.search(pattern, name) for name in change.resources) for pattern in patterns)
-
-
-def options_of(command: str) -> list[str]:
-    """Return the long options of a command line, without their values."""
-    return re.findall(r"(?<!\S)--[\w-]+", command)
 
 
 def _is_kept(incident: Incident, now_ms: int) -> bool:

@@ -46,6 +46,7 @@ else:
     Kind = Literal[KINDS]  # for the JSON schema
 Level = Literal["critical", "warning", "info"]
 LEVELS: Final[tuple[Level, ...]] = ("critical", "warning", "info")
+UNDO: Final = "audit undo"
 UNCHECKED_MARK: Final = " (unchecked)"
 
 
@@ -79,11 +80,13 @@ class Cause(TypedDict):
     title: str
     detail: str
     since_ms: Annotated[int | None, "when the fault began, in ms since 1970; null: unknown"]
+    may_be_older: Annotated[bool, "the fault may have begun before since_ms, where the known past ends"]
     expires_ms: Annotated[int | None, "when a group's offsets may expire, in ms since 1970; null for other causes"]
     effects: Annotated[list[str], "symptoms of the problem: the health findings that result from it"]
     hint: Annotated[str, "advice on fixing the problem by hand"]
     remedies: Annotated[list[Remedy], "commands that help to fix the problem, the best first"]
     extent: Annotated[int, "a number that rises when the fault spreads, such as the count of affected partitions"]
+    extent_text: Annotated[str, "the size of a group's fault, such as 'lag 4,452'; empty for other causes"]
     muted_until_ms: Annotated[int | None, "when the cause's mute ends, in ms since 1970; null: not muted"]
     unchecked_since_ms: Annotated[
         int | None, "since when the data behind this cause could not be read, in ms since 1970; null: checked"
@@ -104,6 +107,7 @@ def cause(
     expires_ms: int | None = None,
     variant: str = "",
     extent: int = 1,
+    extent_text: str = "",
 ) -> Cause:
     """`variant` distinguishes causes of the same kind and subject."""
     return {
@@ -114,11 +118,13 @@ def cause(
         "title": title,
         "detail": detail,
         "since_ms": since_ms,
+        "may_be_older": False,
         "expires_ms": expires_ms,
         "effects": list(effects),
         "hint": hint,
         "remedies": list(remedies),
         "extent": extent,
+        "extent_text": extent_text,
         "muted_until_ms": None,
         "unchecked_since_ms": None,
     }
@@ -150,6 +156,16 @@ def read_remedy(label: str, words: Sequence[str], record: RecordPosition | None 
 
     command = shlex.join(["logctl", *words])
     return {"label": label, "command": command, "change": None, "arguments": {}, "record": record}
+
+
+def undo_remedy(label: str, plan_id: str) -> Remedy:
+    """A remedy that undoes a plan of the journal. An undo is no registered change, and has no form."""
+    return {**read_remedy(label, ["audit", "undo", plan_id]), "change": UNDO, "arguments": {"plan_id": plan_id}}
+
+
+def undone_plan(remedy: Mapping[str, Any]) -> str | None:
+    """Return the id of the plan that a remedy undoes."""
+    return remedy["arguments"]["plan_id"] if remedy["change"] == UNDO else None
 
 
 def brokers_text(ids: Iterable[int]) -> str:

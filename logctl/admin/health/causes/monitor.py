@@ -8,15 +8,17 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
-from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, ProducerQuota, RetentionRules
+from logctl.admin.health.causes.evidence import GROUPS, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.health.causes.hooks import BacklogFilter
 from logctl.admin.health.causes.model import Cause
 from logctl.admin.health.causes.mutes import mutes_at
+from logctl.admin.health.causes.onsets import OnsetReader
 from logctl.admin.health.causes.producer_quota import QuotaReader
 from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
 from logctl.admin.health.causes.unfinished import UnfinishedWorkReader
@@ -61,6 +63,8 @@ class CauseMonitor:
         self._reader = BacklogReader()
         self._quotas = QuotaReader()
         self._emergency_limits = EmergencyLimitReader()
+        self._onsets = OnsetReader()
+        self._plans = PlanReader()
         self._unfinished = UnfinishedWorkReader()
         self._reuse = Reuse()
         self._groups = GroupReadings()
@@ -85,20 +89,20 @@ class CauseMonitor:
             self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
         for_groups = session.deadline.at_most(min(_LAG_PATIENCE_S, session.deadline.left_s * 0.8))
-        _, left_remedies, unfinished = together(
+        _, quota, unfinished = together(
             cluster,
             lambda: self._read_groups(cluster, view, for_groups, session.watched),
-            lambda: self._read_left_remedies(cluster, view, session.deadline),
+            lambda: self._read_producer_quota(session, view),
             lambda: self._read_unfinished(session, view),
         )
-        quota, limits = left_remedies
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
-        evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota, emergency_limits=limits)
+        evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota)
         evidence = evidence._replace(unfinished_work=unfinished)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
+        evidence = self._with_origins(session, evidence)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
         try:
@@ -121,17 +125,29 @@ class CauseMonitor:
             if not isinstance(error, NotOffered):
                 self._unread[name] = error
 
-    def _read_left_remedies(
-        self, cluster: Cluster, view: ClusterView, deadline: Deadline
-    ) -> tuple[ProducerQuota | None, Mapping[str, EmergencyLimits]]:
-        """Return the quota and the retention limits that remedies for a filling volume have left in force."""
-        now_ms, quota = int(self._clock() * 1000), None
+    def _read_producer_quota(self, session: Session, view: ClusterView) -> ProducerQuota | None:
+        """Return the quota that a remedy for a filling volume may have left in force."""
         if self._complete and not down_brokers(view) & view.brokers.keys():
-            with suppress(LogctlError):
-                quota = self._quotas.read(cluster, now_ms, _share_of(deadline))
             with suppress(LogctlError, OSError):
-                return quota, self._emergency_limits.read(cluster, now_ms, _share_of(deadline))
-        return quota, {}
+                now_ms, deadline = int(self._clock() * 1000), _share_of(session.deadline)
+                return self._quotas.read(session.cluster, now_ms, deadline, is_watcher=session.watched)
+        return None
+
+    def _with_origins(self, session: Session, evidence: Evidence) -> Evidence:
+        """Add the changes behind short retentions and reached quotas, and for a watcher the onsets of backlogs."""
+        cluster, view = session.cluster, evidence.view
+        if not self._complete or down_brokers(view) & view.brokers.keys():
+            return evidence
+        with suppress(LogctlError, OSError):
+            limits = self._emergency_limits.read(cluster, evidence, _share_of(session.deadline))
+            evidence = evidence._replace(emergency_limits=limits)
+        if any(backlog.quota for backlog in evidence.backlogs):
+            with suppress(LogctlError, OSError):
+                evidence = evidence._replace(plans=self._plans.read(cluster))
+        if session.watched and evidence.has_groups:
+            onsets = self._onsets.read(cluster, evidence.backlogs, evidence.now_ms, _share_of(session.deadline))
+            evidence = evidence._replace(onsets=onsets)
+        return evidence
 
     def _read_unfinished(self, session: Session, view: ClusterView) -> list[Cause]:
         """Return the causes for abandoned work, unless a listed broker is silent and would use up the time."""
@@ -190,7 +206,10 @@ class CauseMonitor:
         before, is_first = self._since_ms or {}, self._since_ms is None
         for found in causes:
             appeared_ms = None if is_first or found["name"] in before or found["kind"] == "not-permitted" else now_ms
-            found["since_ms"] = before.get(found["name"]) or found["since_ms"] or appeared_ms
+            times_ms = before.get(found["name"]), found["since_ms"]
+            if found["kind"] == "group-falling-behind":  # the onset may be read some rounds later
+                times_ms = times_ms[::-1]
+            found["since_ms"] = times_ms[0] or times_ms[1] or appeared_ms
         self._since_ms = {found["name"]: found["since_ms"] for found in causes}
         return causes
 

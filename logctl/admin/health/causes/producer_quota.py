@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from datetime import datetime
 from typing import Final
 
-from logctl.admin.changes.journal import Journal
+from logctl.admin.health.causes.authors import PlanReader, last_quota_change, origin_text
 from logctl.admin.health.causes.evidence import Evidence, ProducerQuota
 from logctl.admin.health.causes.model import Cause, cause, change_remedy
 from logctl.admin.listings.units import rate_text
@@ -25,38 +23,31 @@ _LOW_RATE: Final = 1 << 20
 
 
 class QuotaReader:
-    """Reads the journal once for each rate."""
+    """Reads the journal at most twice for each rate: a change is journalled as done only after it takes effect."""
 
     def __init__(self) -> None:
         self._quota: ProducerQuota | None = None
+        self._is_settled = False
 
-    def read(self, cluster: Cluster, now_ms: int, deadline: Deadline) -> ProducerQuota | None:
-        """None without a quota, and for a user who may not describe quotas."""
+    def read(self, cluster: Cluster, now_ms: int, deadline: Deadline, *, is_watcher: bool) -> ProducerQuota | None:
+        """None without a quota, and for a user who may not describe quotas. A single run measures no write rates,
+        so it reads the team's journal only for a low quota."""
         rate = _default_rate(cluster, deadline)
         if rate is None:
             self._quota = None
-        elif self._quota is None or self._quota.rate != rate:
-            set_ms = _journalled_ms(cluster.cluster_id, rate)
-            self._quota = ProducerQuota(rate, set_ms if set_ms and now_ms - set_ms < _RECENT_MS else None)
+        elif self._quota is None or self._quota.rate != rate or not self._is_settled:
+            plans = PlanReader().read(cluster, of_team=is_watcher or rate < _LOW_RATE)
+            change = last_quota_change(plans, [{"type": "client-id", "name": None}], _LIMIT)
+            self._is_settled = self._quota is not None and self._quota.rate == rate
+            self._quota = ProducerQuota(rate)
+            if change and change.is_alone and change.rate == rate and now_ms - change.at_ms < _RECENT_MS:
+                self._quota, self._is_settled = ProducerQuota(rate, change.at_ms, origin_text(change.record)), True
         return self._quota
 
 
 def _default_rate(cluster: Cluster, deadline: Deadline) -> float | None:
     quotas = describe_quotas(cluster, deadline, default_of="client-id")
     return None if isinstance(quotas, LogctlError) else next(iter(quotas.values()), {}).get(_LIMIT)
-
-
-def _journalled_ms(cluster_id: str | None, rate: float) -> int | None:
-    """The time of the last change in this machine's journal that set this rate and nothing else, as the remedy does."""
-
-    wanted = [{"entity": [{"type": "client-id", "name": None}], "limits": {_LIMIT: rate}}]
-    set_ms = None
-    for entry in filter(None, Journal().entries()):
-        with suppress(LookupError, TypeError, ValueError):
-            plan = entry["plan"]
-            if plan["cluster_id"] == cluster_id and [step["arguments"] for step in plan["steps"]] == wanted:
-                set_ms = int(datetime.fromisoformat(entry["at"]).timestamp() * 1000)
-    return set_ms
 
 
 def quota_causes(evidence: Evidence) -> Iterator[Cause]:
@@ -75,7 +66,7 @@ def quota_causes(evidence: Evidence) -> Iterator[Cause]:
             "cluster",
             "A default quota may slow producers" if may_be_reached else "A low default producer quota is set",
             f"a default produce quota of {rate_text(quota.rate)} per client, per broker is still in force "
-            "(set from this machine)",
+            f"(set {quota.origin})",
             hint="if the produce quota was set to keep a disk from filling, remove it once the producers write less or "
             "the disk is larger: at their former rate the disk fills again",
             remedies=[change_remedy("remove the quota", "quota unset", limits=[_LIMIT], client_defaults=True)],

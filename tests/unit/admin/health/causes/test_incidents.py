@@ -15,11 +15,11 @@ from logctl.admin.health.causes.incidents import (
     RESOLVED,
     RESOLVED_MAX,
     HealthRound,
-    MadeChange,
     MeasuredRecovery,
     advance,
     meaning,
 )
+from logctl.admin.health.causes.made_changes import MadeChange
 from logctl.admin.health.causes.model import cause, change_remedy, read_remedy
 from logctl.admin.health.causes.recovery import measure_recovery
 from logctl.admin.nodes.cluster_view import ClusterView
@@ -66,7 +66,9 @@ def test_any_rounds_keep_the_promises(seed):
         disk = filling(*chance.sample([QUOTA, LIMIT, EMPTY, SHOW], chance.randint(0, 4)))
         causes = [candidate for candidate in (disk, DOWN, STALLED, THROTTLED) if chance.random() < 0.4]
         recovery = chance.choice(outcomes)
-        changes = [MadeChange(now_ms, "set", frozenset({"quota set"}), (), RATE)] * (chance.random() < 0.1)
+        changes = [MadeChange(now_ms, "set", frozenset({"quota set"}), ("client-id=<default>",), RATE)] * (
+            chance.random() < 0.1
+        )
         before = {incident.name: incident for incident in incidents}
         incidents = advance(incidents, HealthRound(now_ms, causes, lambda _, recovery=recovery: recovery, changes))
         after = {incident.name: incident for incident in incidents}
