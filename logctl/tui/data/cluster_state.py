@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from logctl.admin.listings.cells import subject_text
@@ -52,6 +53,25 @@ def is_muted(incident: Item) -> bool:
 def current_incidents(store: ReadingStore) -> list[Item]:
     """Return the incidents that have not ended and are not muted."""
     return [row for row in shown_incidents(store) if state_of(row) != RESOLVED and not is_muted(row)]
+
+
+def is_problem(incident: Item) -> bool:
+    """Return whether the incident needs attention, which notes and recoveries do not."""
+    return incident["severity"] not in (INFO, "good") and state_of(incident) == ACTIVE
+
+
+def count_incidents(rows: Iterable[Item]) -> int:
+    """Count the incidents of these rows. A row such as '7 more groups are behind' counts as its title says."""
+    merged = (re.match(r"(\d[\d,]*) more ", row["title"]) for row in rows if row["severity"] != "good")
+    return sum(int(match[1].replace(",", "")) if match else 1 for match in merged)
+
+
+def other_counts(rows: Sequence[Item], muted: int) -> list[str]:
+    """Return the counts of what is no problem: recoveries and notes, which have rows, and muted causes."""
+    recovering = count_incidents(row for row in rows if state_of(row) == RECOVERING)
+    notes = count_incidents(row for row in rows if not is_problem(row)) - recovering
+    texts = {f"{recovering:,} recovering": recovering, counted(notes, "note"): notes, f"{muted:,} muted": muted}
+    return [text for text, count in texts.items() if count]
 
 
 def has_unchecked(store: ReadingStore) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from itertools import chain, repeat
-from typing import Final
+from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.text import neutral
 from logctl.tui.control.actions import ONE, Action, Dashboard
@@ -24,8 +24,11 @@ from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.view import Detail, Page, ResourceView
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn
-from logctl.tui.widgets.header import seconds_text
+from logctl.tui.widgets.problem_text import problem_title
 from logctl.tui.widgets.styled import KEY, Line, wrapped
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
 
 REMEDY_KEYS: Final = ("enter", "h", "H")
 _MARKS: Final = {
@@ -36,20 +39,19 @@ _VIEWS_OF_COMMANDS: Final = {
     "logdir list": "logdirs", "reassign status": "reassignments", "partition list": "partitions", "group lag": "groups",
     "txn list": "transactions", "txn describe": "transactions", "txn find-hanging": "transactions",
     "mirror list": "mirrors", "mirror status": "mirrors", "mirror account": "mirrors",
+    "quota list": "quotas", "group history": "lag",
 }  # fmt: skip
 _EFFECTS_SHOWN: Final = 200
 
 
 def cause_columns(store: ReadingStore) -> list[TableColumn]:
-    """A narrow window leaves out the detail, and keeps the remedy."""
+    """A narrow window leaves out the detail, and then the remedy, which the line of keys names too."""
 
     def title(incident: Item) -> str:
-        text, since_ms = incident["title"], incident["since_ms"]
-        if incident.get("ended_ms"):
-            text = f"{_clock_text(incident['began_ms'])}-{_clock_text(incident['ended_ms'])} {text}"
-        elif since_ms is not None and state_of(incident) == ACTIVE:
-            text += f" for {seconds_text(max(0, store.now_s() - since_ms / 1000))}"
-        return neutral(f"{_mark(incident)[0]} {text}")
+        return f"{_mark(incident)[0]} {problem_title(incident, store.now_s())}"
+
+    def short_title(incident: Item, width: int) -> str:
+        return f"{_mark(incident)[0]} {problem_title(incident, store.now_s(), width - 2)}"
 
     def detail(incident: Item) -> str:
         is_pending = state_of(incident) != RESOLVED and _checklist(incident, store.is_read_only)
@@ -62,17 +64,27 @@ def cause_columns(store: ReadingStore) -> list[TableColumn]:
             return neutral(_resolution(incident))
         if is_muted(incident):
             return f"muted until {time.strftime('%Y-%m-%d %H:%M', time.localtime(incident['muted_until_ms'] / 1000))}"
+        if incident.get("repeats_remedy"):
+            return ""
         return neutral(_checklist(incident, store.is_read_only) or incident.get("progress", ""))
 
     return [
-        TableColumn("CAUSE", title, title, style=_role, field="title", least=42, spans=_title_spans),
-        TableColumn("DETAIL", detail, lambda incident: incident["detail"], spare=2, least=30),
-        TableColumn("REMEDY", remedy, remedy, spare=1, least=28, style=lambda incident: MUTED),
+        TableColumn(
+            "CAUSE", title, title, style=_role, field="title", least=72, spans=_title_spans, short_text=short_title
+        ),
+        TableColumn("DETAIL", detail, lambda incident: incident["detail"], spare=2, least=34),
+        TableColumn("REMEDY", remedy, remedy, spare=1, least=22, style=lambda incident: MUTED),
     ]
 
 
-def _clock_text(time_ms: int) -> str:
-    return time.strftime("%H:%M", time.localtime(time_ms / 1000))
+def incident_rows(store: ReadingStore) -> list[Item]:
+    """Return the current incidents, and mark those whose first step reads like that of the row above."""
+    rows = current_incidents(store)
+    steps = [_checklist(row, store.is_read_only) for row in rows]
+    return [
+        {**row, "repeats_remedy": True} if step == above and step.startswith("→") else row
+        for row, step, above in zip(rows, steps, ["", *steps], strict=False)
+    ]
 
 
 def _resolution(incident: Item) -> str:
@@ -142,11 +154,15 @@ def _remedy_action(name: str, key: str, remedy: Item) -> Action:
 
     def run(dashboard: Dashboard, items: Sequence[Item]) -> None:
         from logctl.admin.changes.registry import find
+        from logctl.admin.health.causes.model import undone_plan
+        from logctl.tui.control.journal_jobs import undo_unlisted
 
         if record := remedy["record"]:
             dashboard.open("messages", f"{record['topic']}:{record['partition']}@{record['offset']}")
+        elif plan_id := undone_plan(remedy):
+            undo_unlisted(cast("DashboardApp", dashboard), plan_id)
         elif view is not None:
-            dashboard.open(view)
+            dashboard.open(view, items[0]["subject"].removeprefix("group ") if view == "lag" else "")
         elif not remedy["change"]:
             dashboard.copy(dashboard.store.advice(remedy["command"]))
         elif None in remedy["arguments"].values():
@@ -167,7 +183,7 @@ class CausesView(ResourceView):
         return (HEALTH,)
 
     def items(self) -> Sequence[Item]:
-        return current_incidents(self.store)
+        return incident_rows(self.store)
 
     def pages(self) -> Sequence[Page]:
         return Page("Now", "causes"), Page("Muted", "muted"), Page("Ended", "ended")
@@ -198,7 +214,10 @@ class CausesView(ResourceView):
         if state == ACTIVE and (effects := item["effects"]):
             lines += [(), [(f"Effects ({len(effects):,})", MUTED)]]
             lines += [[(f"· {effect}", "")] for effect in effects[:_EFFECTS_SHOWN]]
-        return Detail(item["title"], [part for line in lines for part in wrapped(line, width, indent=2)])
+        return Detail(
+            problem_title(item, self.store.now_s(), width - 2),
+            [part for line in lines for part in wrapped(line, width, indent=2)],
+        )
 
     def notice(self) -> str:
         return "nothing needs attention"

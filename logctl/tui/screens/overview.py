@@ -20,12 +20,13 @@ from logctl.tui.charts.sparklines import lag_trend_column, writes_trend_column
 from logctl.tui.control.actions import ONE, Action, opens_row
 from logctl.tui.control.muting import mute_actions
 from logctl.tui.data.cluster_state import (
-    ACTIVE,
     INFO,
     RECOVERING,
-    current_incidents,
+    count_incidents,
     has_unchecked,
+    is_problem,
     muted_incidents,
+    other_counts,
     plain_cause,
     shown_causes,
     state_of,
@@ -36,7 +37,7 @@ from logctl.tui.data.trends import GROUP_LAG, TOPIC_WRITES, Trend
 from logctl.tui.panes.overview import OverviewCharts
 from logctl.tui.screens.audit import UNDO, change_style, change_time
 from logctl.tui.screens.brokers import broker_remedies, broker_state_column, load_columns
-from logctl.tui.screens.causes import cause_columns, remedy_actions
+from logctl.tui.screens.causes import cause_columns, incident_rows, remedy_actions
 from logctl.tui.screens.groups import STUCK_RECORD
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import (
@@ -194,7 +195,7 @@ class Overview(ResourceView):
         return cause_columns(self.store)
 
     def items(self) -> Sequence[Item]:
-        causes = current_incidents(self.store)
+        causes = incident_rows(self.store)
         if self.store.reading(HEALTH.name).value is None:
             return causes
         if (moves := self.store.fact(HEALTH.name, "moves")) and self.store.reading(HEALTH.name).error is None:
@@ -209,12 +210,12 @@ class Overview(ResourceView):
         """The panels have rows of several kinds, and no pane."""
 
     def faulty(self, item: Item) -> bool:
-        return item["severity"] not in (INFO, "good") and state_of(item) == ACTIVE
+        return is_problem(item)
 
     def _causes_title(self) -> Line:
-        """Return the number of problems, which notes and recoveries are not, and the number of muted causes."""
+        """Return the number of problems, and the numbers of recoveries, notes and muted causes."""
         rows, muted = self.items(), len(muted_incidents(self.store))
-        if problems := sum(map(self.faulty, rows)):
+        if problems := count_incidents(filter(is_problem, rows)):
             title = counted(problems, "problem")
         elif has_unchecked(self.store):
             title = "Unchecked"
@@ -224,7 +225,7 @@ class Overview(ResourceView):
             title = "No problems in the permitted checks"
         else:
             title = "No new problems" if muted else "No problems" if rows else "Health"
-        return [(title, ""), (f"  {muted:,} muted" if muted else "", MUTED)]
+        return [(title, ""), *((f"  {text}", MUTED) for text in other_counts(rows, muted))]
 
     # -- charts --------------------------------------------------------------------------------------------------------
 

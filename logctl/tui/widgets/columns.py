@@ -61,6 +61,8 @@ class TableColumn(NamedTuple):
     least: int = 16
     spans: Callable[[str, str], Sequence[tuple[str, str]]] = lambda text, role: ((text, role),)
     is_known: Callable[[], bool] = lambda: True
+    short_text: Callable[[Item, int], str] | None = None
+    """The text for a first column that has only this many cells."""
 
     @property
     def has_names(self) -> bool:

@@ -6,6 +6,8 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from rich.cells import cell_len
+
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
@@ -16,9 +18,11 @@ from logctl.tui.data.cluster_state import (
     NO_ANSWER,
     RECOVERING,
     REFUSED_LOGIN,
+    count_incidents,
     current_incidents,
     has_unchecked,
     is_muted,
+    is_problem,
     muted_incidents,
     shown_causes,
     state_of,
@@ -65,8 +69,9 @@ def header_line(label: ClusterLabel, store: ReadingStore, source: PolledSource, 
         (" ", ""),
     ]
     room = width - width_of(right)
-    band, role = _band(store, label.waiting_text)
-    left.append((f" {shortened(neutral(band), max(_BAND_CELLS_MIN, room - width_of(left) - 2))} ", role))
+    band_cells = max(_BAND_CELLS_MIN, room - width_of(left) - 2)
+    band, role = _band(store, label.waiting_text, band_cells)
+    left.append((f" {shortened(neutral(band), band_cells)} ", role))
     counts = _counts(store)
     while counts and width_of(left) + len(f"  {' · '.join(counts)}") > room:
         counts.pop()
@@ -74,7 +79,8 @@ def header_line(label: ClusterLabel, store: ReadingStore, source: PolledSource, 
     return [*padded(left, max(room, width_of(left))), *right]
 
 
-def _band(store: ReadingStore, waiting_text: str) -> Span:
+def _band(store: ReadingStore, waiting_text: str, cells: int) -> Span:
+    """Return the verdict with the first cause, or with the number of problems if that cause does not fit."""
     causes = [cause for cause in shown_causes(store) if cause["severity"] != INFO and not is_muted(cause)]
     verdict = store.fact(HEALTH.name, "verdict")
     if causes and causes[0]["kind"] == NO_ANSWER:
@@ -96,6 +102,8 @@ def _band(store: ReadingStore, waiting_text: str) -> Span:
     word = "ATTENTION" if verdict == "healthy" else verdict.upper()
     word += " (unchecked)" if causes and causes[0].get("unchecked_since_ms") else ""
     title = f"  {_BRACKETS.sub('', causes[0]['title'])}" if causes else "  (muted)" if muted_incidents(store) else ""
+    if cell_len(word + title) > cells and (problems := count_incidents(filter(is_problem, current_incidents(store)))):
+        title = f"  {counted(problems, 'problem')}"
     return word + title, f"{ALERT if verdict == CRITICAL else WARNING} {STRONG} {REVERSED}"
 
 

@@ -9,6 +9,7 @@ from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical
 from textual.widget import Widget
 
+from logctl.tui.data.cluster_state import count_incidents
 from logctl.tui.data.collect import Item
 from logctl.tui.panes.layout import LEAST_CHART_LINES
 from logctl.tui.view import ResourceView
@@ -94,7 +95,8 @@ class _Table(ItemTable):
         if self.id != "table":  # the application filters and shows the rows of the main table
             self.show(self.panel.items())
         self.show_when_empty([[(self.panel.notice(), MUTED)]])
-        hidden = len(self.shown) - len(self.window)
+        count = count_incidents if self.id == "table" else len
+        hidden = count(self.shown) - count(self.window)
         title = self.panel.title()
         set_title(
             self,

@@ -462,6 +462,8 @@ class ItemTable(ScrollView, can_focus=True):
         folder, texts = self._folder(row), self._texts(row, self._visible)
         for place, column in enumerate(self._visible) if self._short_forms else ():
             texts[place] = self._short_forms.get(column.title, {}).get(texts[place], texts[place])
+            if column.short_text:
+                texts[place] = column.short_text(row, self._widths[place])
         return PaintedLine(
             tuple(texts),
             tuple([ACCENT if folder else column.style(row) for column in self._visible]),

@@ -23,12 +23,14 @@ from logctl.tui.views import tab_number
 from logctl.tui.widgets.columns import fitted
 from logctl.tui.widgets.header import ClusterLabel, header_line
 from logctl.tui.widgets.overview_body import panel_heights
+from logctl.tui.widgets.problem_text import problem_title
 from logctl.tui.widgets.styled import bar_text, width_of, wrapped
 from logctl.tui.widgets.tab_line import numbered_tabs
 
 DOWN = plain_cause("broker-down", "critical", "Broker 2 is down (2 of 3 up)", "8 partitions under-replicated")
 STALLED = plain_cause("group-stalled", "critical", "Group fraud is stalled", "orders:4 is at offset 18,204")
 NOT_PERMITTED = plain_cause("not-permitted", "info", "8 health checks not permitted", "")
+LONG_NAME = "payments-settlement-reconciler-eu-west-1"
 RESET = ("group", "reset")
 
 
@@ -127,14 +129,63 @@ def test_the_headline_counts_problems_and_leaves_out_muted_and_ended_causes(stor
         headlines.append((text_of(overview._causes_title()), [row["severity"] for row in overview.items()]))
     assert headlines == [
         ("No problems", ["good"]),
-        ("No problems", ["info"]),
-        ("1 problem  1 muted", ["critical", "info"]),
+        ("No problems  1 note", ["info"]),
+        ("1 problem  1 note  1 muted", ["critical", "info"]),
     ]
 
 
-def test_the_remedy_has_room_at_80_columns(store):
-    columns, _ = fitted(Overview(store).columns(), {"CAUSE": 60, "DETAIL": 90, "REMEDY": 60}, 74)
-    assert [column.title for column in columns] == ["CAUSE", "REMEDY"]
+@pytest.mark.parametrize(("cells", "titles"), [(50, ["CAUSE", "REMEDY"]), (70, ["CAUSE"])])
+def test_the_remedy_has_room_at_80_columns_unless_a_name_needs_the_room(store, cells, titles):
+    columns, _ = fitted(Overview(store).columns(), {"CAUSE": cells, "DETAIL": 90, "REMEDY": 60}, 74)
+    assert [column.title for column in columns] == titles
+
+
+@pytest.mark.parametrize(
+    "title",
+    [
+        "Group {} is held back by a quota",
+        "Group {} is stalled before its first commit",
+        "Group {} does not read 12 partitions",
+        "Group {} is unsubscribed from {}",
+        "Streams group {} is not ready (unchecked)",
+        "Topic {} keeps deleting new records",
+        "Cannot compact {}",
+    ],
+)
+def test_a_title_keeps_its_name_and_extent(title):
+    row = STALLED | {"subject": f"group {LONG_NAME}", "title": title.replace("{}", LONG_NAME)}
+    row |= {"extent_text": "lag 1,234,567", "since_ms": 0, "may_be_older": True}
+    for width in range(70, 160):
+        text = problem_title(row, 600, width)
+        assert (len(text) <= width, LONG_NAME in text, text.endswith("lag 1,234,567")) == (True, True, True), text
+    assert "for at least 10 min" in text
+
+
+def test_problems_fit_their_lines_and_their_counts_add_up(monkeypatch):
+    shared = {"remedies": [read_remedy("look closer", ["group", "members"])], "extent_text": "lag 4,452"}
+    names = [f"{LONG_NAME[:-1]}{number}" for number in range(10)]
+    rows = [
+        STALLED | shared | {"name": name, "subject": f"group {name}", "title": f"Group {name} is held back by a quota"}
+        for name in names
+    ]
+    merged = plain_cause("group-stopped", "info", "7 more groups have no members", "")
+    store = ReadingStore()
+    put_health(store, causes=[*rows, NOT_PERMITTED, merged], states=())
+    monkeypatch.setattr(Collector, "watch", lambda collector, sources: None)
+    monkeypatch.setattr(ReadingStore, "is_stale", lambda store, source: False)
+    app = DashboardApp(None, lambda take: Collector(None, take))
+    app.take(store.reading(HEALTH.name))
+    dash = Dashboard(app, (80, 24))
+    dash.start()
+    try:
+        screen = dash.wait_for(f"{names[0]} throttled, lag 4,452")
+        assert "ATTENTION  10 problems" in screen
+        assert "10 problems  8 notes" in screen
+        dash.wait_for(f" {18 - screen.count('lag 4,452')} more")
+        dash.resize(140, 40)
+        assert dash.wait_for("→ look closer").count("→ look closer") == 1
+    finally:
+        dash.stop()
 
 
 def test_the_record_of_a_stalled_group_has_the_key_that_skips_it(store):
