@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from statistics import median_low
@@ -45,15 +45,24 @@ def group_events(log: GroupLog, timeline: Timeline) -> list[GroupEvent]:
     times_ms = [round(sample.at_s * 1000) for sample in timeline.samples]
     places, interval_ms = timeline.places, _commit_interval_ms(log)
     pause_ms = max(_MIN_STOP_MS, _STOP_INTERVALS * interval_ms)
-    backlogs_ms = list(_backlog_commits_ms(log, timeline, times_ms))
+    rests = [
+        (stop, resumption)
+        for index in range(len(places))
+        for stop, resumption in _stops(log, timeline, index, times_ms)
+        if stop.extent >= pause_ms
+    ]
+    backlogs_ms = {at: _backlog_commits_ms(log, timeline, n, times_ms, pause_ms) for n, at in enumerate(places)}
+    resting = {stop.place for stop, _ in rests}
+    resting.update(at for at, ms in backlogs_ms.items() if any(b - a >= pause_ms for a, b in pairwise(ms)))
+    turns_ms = sorted(at_ms for place in resting for at_ms in backlogs_ms[place])
     stops, resumptions = [], []
-    for index in range(len(places)):
-        for stop, resumption in _stops(log, timeline, index, times_ms):
-            if stop.extent >= pause_ms and not _waits_for_backlog(
-                log, stop, backlogs_ms, pause_ms, resumption.at_ms if resumption else times_ms[-1]
-            ):
-                stops.append(stop)
-                resumptions += [resumption] if resumption else []
+    for stop, resumption in rests:
+        # A consumer works off a backlog one partition at a time. Such partitions rest in turn, or fell behind only now.
+        new = (ms for at, ms in backlogs_ms.items() if at not in resting and ms and ms[0] > stop.at_ms - 2 * pause_ms)
+        until_ms = resumption.at_ms if resumption else times_ms[-1]
+        if not _is_busy([turns_ms, *new], stop.at_ms, until_ms, pause_ms, times_ms[1] - times_ms[0]):
+            stops.append(stop)
+            resumptions += [resumption] if resumption else []
     advances_ms = sorted(at_ms for place in places for at_ms in _advances_ms(log, place))
 
     def is_near(first_ms: int, at_ms: int) -> bool:
@@ -92,28 +101,25 @@ def _advances_ms(log: GroupLog, place: TopicPartition) -> list[int]:
     return [commit.at_ms for n, commit in enumerate(commits) if not n or commit.offset > commits[n - 1].offset]
 
 
-def _backlog_commits_ms(log: GroupLog, timeline: Timeline, times_ms: Sequence[int]) -> Iterator[list[int]]:
-    """Yield for each partition that began with a backlog the times of its advances, until it had caught up."""
-    for index, place in enumerate(timeline.places):
-        advances_ms, offset = [], UNKNOWN
-        for commit in log.commits.get(place, ()):
-            if commit.offset >= timeline.samples[max(0, bisect_right(times_ms, commit.at_ms) - 1)].ends[index]:
-                break
-            if commit.offset > offset:
-                advances_ms.append(commit.at_ms)
-            offset = commit.offset
-        if advances_ms:
-            yield advances_ms
+def _backlog_commits_ms(
+    log: GroupLog, timeline: Timeline, index: int, times_ms: Sequence[int], pause_ms: float
+) -> list[int]:
+    """Return the times at which a partition's position advanced through records that had waited."""
+    advances_ms, offset = [], UNKNOWN
+    for commit in log.commits.get(timeline.places[index], ()):
+        earlier = timeline.samples[max(0, bisect_right(times_ms, commit.at_ms - pause_ms) - 1)]
+        if offset < commit.offset < earlier.ends[index]:
+            advances_ms.append(commit.at_ms)
+        offset = commit.offset
+    return advances_ms
 
 
-def _waits_for_backlog(
-    log: GroupLog, stop: PartitionEvent, backlogs_ms: Sequence[Sequence[int]], pause_ms: float, until_ms: int
-) -> bool:
-    """Return whether the group spent a partition's whole stop on the backlog of partitions that it began later."""
-    commits = log.commits.get(stop.place)
-    later = (times_ms for times_ms in backlogs_ms if commits and times_ms[0] > commits[0].at_ms + pause_ms)
-    busy_ms = sorted(at_ms for times_ms in later for at_ms in times_ms if stop.at_ms <= at_ms <= until_ms)
-    return bool(busy_ms) and all(b - a < pause_ms for a, b in pairwise([stop.at_ms, *busy_ms, until_ms]))
+def _is_busy(backlogs_ms: Iterable[Sequence[int]], from_ms: int, until_ms: int, pause_ms: float, step_ms: int) -> bool:
+    """Return whether the group advanced through these backlogs without a pause. At the start, new records have yet to
+    show as a backlog."""
+    busy_ms = sorted(at for ms in backlogs_ms for at in ms[bisect_right(ms, from_ms) : bisect_left(ms, until_ms)])
+    steps = pairwise([from_ms + pause_ms + step_ms, *busy_ms, until_ms])
+    return bool(busy_ms) and all(later - earlier < pause_ms for earlier, later in steps)
 
 
 def _stops(

@@ -163,3 +163,19 @@ def test_a_time_of_day_is_its_latest_occurrence(monkeypatch):
 def test_a_step_of_zero_is_too_short(step):
     with pytest.raises(UsageError, match="--step must be from 100 ms"):
         parse_period(None, None, step)
+
+
+@pytest.mark.parametrize(("turn_s", "burst", "kinds"), [(40, 5000, set()), (1000, 5000, set()), (1000, 0, {"stopped"})])
+def test_partitions_that_take_turns_after_a_burst_have_not_stopped(turn_s, burst, kinds):
+    def end(at_s):
+        return at_s + burst * (at_s > 50)
+
+    commits = {A: [], B: []}
+    for at_s in range(0, 201, 5):
+        for place in [A, B] if at_s <= 50 else [(A, B)[(at_s - 51) // turn_s % 2]]:
+            offset = min(end(at_s), commits[place][-1].offset + 20) if at_s else 0
+            commits[place].append(LoggedCommit(at_s * 1000, offset))
+    log, times_ms = GroupLog(commits, [], [(0, 200_000)]), range(0, 200_001, 10_000)
+    ends = {place: [end(at_ms // 1000) for at_ms in times_ms] for place in commits}
+    committed = {place: [position_at(log, place, at_ms, None) for at_ms in times_ms] for place in commits}
+    assert {event.kind for event in history_of(times_ms, ends, committed, log).events} == kinds
