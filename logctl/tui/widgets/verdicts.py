@@ -16,6 +16,7 @@ from logctl.tui.widgets.styled import Line, wrapped
 VERDICT_STYLES: Final[Mapping[str | None, str]] = {
     "stopped": ALERT, "stalled": ALERT, "rewinding": WARNING, "warning": WARNING, "ok": GOOD, None: MUTED,
 }  # fmt: skip
+_GAP: Final = ("   ", "")
 
 
 def verdict_style(item: Item) -> str:
@@ -51,6 +52,6 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
         "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
         "catches up": catch_up not in (None, "-") and str(catch_up),
     }
-    spans = [span for label, text in figures.items() if text for span in ((f"{label} ", MUTED), (f"{text}   ", ""))]
+    spans = [span for label, text in figures.items() if text for span in (_GAP, (f"{label} ", MUTED), (str(text), ""))]
     remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []
-    return [*lines, *(wrapped(spans, width) if spans else ()), *remedy]
+    return [*lines, *(wrapped(spans[1:], width) if spans else ()), *remedy]
