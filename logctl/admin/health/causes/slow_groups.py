@@ -24,7 +24,7 @@ def quota_cause(evidence: Evidence, group: str, quota: ReachedQuota, effects: It
     """Return the cause for a throttled group. An undo is offered for a plan that only lowered this limit."""
     from logctl.admin.quotas.quotas import subject_arguments
 
-    detail, subject = f"its members have reached the {quota}", subject_arguments(quota.subject)
+    detail, subject = f"{quota} is used up", subject_arguments(quota.subject)
     label = "remove the quota" if subject.keys() & {"user", "client"} else "remove the default quota"
     remedies = [change_remedy(label, "quota unset", limits=[_LIMIT], **subject)]
     change = last_quota_change(evidence.plans, quota.subject.entity(), _LIMIT)
