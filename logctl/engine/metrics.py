@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from logctl.common.metrics.exposition import Buckets
+
 if TYPE_CHECKING:
-    from logctl.common.metrics.exposition import Buckets
     from logctl.engine.monitoring.request_times import RequestTimes
 
 
 @dataclass(slots=True)
 class Metrics:
-    """Totals since the start. `requests_quick` took a fast path. The times are None without a metrics endpoint."""
+    """Totals since the start. `requests_quick` took a fast path. `times` is None while requests are not timed."""
 
     connections_accepted: int = 0
     connections_refused: int = 0
@@ -26,4 +27,4 @@ class Metrics:
     flushes: int = 0
     write_failures: int = 0
     times: RequestTimes | None = None
-    flush_times: Buckets | None = None
+    flush_times: Buckets = field(default_factory=Buckets)

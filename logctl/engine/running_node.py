@@ -26,6 +26,7 @@ from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.monitoring.load_meter import LoadMeter
 from logctl.engine.network.acceptor import CannotListen
 from logctl.engine.network.busy_notice import BusyNotice
 from logctl.engine.network.event_loop import asyncio
@@ -99,6 +100,7 @@ class RunningNode:
         self._server.secured = self._secured
         self._parts.check_listeners()
         self._peers = self._connect_peers()
+        self._parts.broker.load_totals = LoadMeter(self._loop, self._server.metrics).totals
         if monitor is not None:
             monitor.attach(self._parts, self._server, self._peers)
 

@@ -64,6 +64,7 @@ if TYPE_CHECKING:
     from logctl.engine.log.disk import DiskFault
     from logctl.engine.log.log import Log
     from logctl.security.acl_index import AclIndex
+    from logctl.wire.messages.describe_build import LoadTotals
     from logctl.wire.schema import Message
 
 
@@ -110,6 +111,7 @@ class Broker:
         self.cluster_id = cluster_id
         self.settings = settings
         self.metadata = metadata
+        self.load_totals: Callable[[], LoadTotals] | None = None
         self.uptime = Uptime(metadata.clock)
         self.replicas = replicas
         self.scrubber = Scrubber(self)

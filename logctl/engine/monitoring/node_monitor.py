@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.common.metrics.endpoint import MetricsEndpoint
-from logctl.common.metrics.exposition import Buckets, Family
+from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.process import process_families
 from logctl.common.metrics_listener import PASSWORD_SETTING, PORT_FILE, SETTING, last_port, parse_address
 from logctl.common.ports import port_owner
@@ -87,7 +87,6 @@ class NodeMonitor:
         loop_times = self._loop.measure()
         self._idle = RecentGrowth(lambda: loop_times.idle_s)
         self._times = server.metrics.times = RequestTimes(loop_times)
-        server.metrics.flush_times = Buckets()
         self._traffic = parts.appends.traffic = TrafficByTopic()
         self._quorum = QuorumMetrics(parts.metadata, peers)
         parts.on_metadata_written = self._quorum.written

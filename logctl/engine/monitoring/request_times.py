@@ -45,24 +45,24 @@ class RequestTimes:
     def __init__(self, loop_times: LoopTimes) -> None:
         self.counts: Counter[int] = Counter()
         self.seconds: defaultdict[int, Buckets] = defaultdict(Buckets)
-        self._loop_times = loop_times
+        self.loop_times = loop_times
         self._unanswered: defaultdict[Connection, _Unanswered] = defaultdict(_Unanswered)
 
     def received(self, connection: Connection, api_key: int) -> None:
         """A request is about to be handled."""
         if api_key in API:
             self.counts[api_key] += 1
-            self._unanswered[connection].new.append((api_key, 1, self._loop_times.woke_s))
+            self._unanswered[connection].new.append((api_key, 1, self.loop_times.woke_s))
 
     def produced(self, connection: Connection, count: int) -> None:
         """Produce requests took the fast path. They came before a request that is parked by now."""
         self.counts[_PRODUCE] += count
-        self._unanswered[connection].new.insert(0, (_PRODUCE, count, self._loop_times.woke_s))
+        self._unanswered[connection].new.insert(0, (_PRODUCE, count, self.loop_times.woke_s))
 
     def answered_at_once(self, api_key: int) -> None:
         """A request was answered outside a tick."""
         self.counts[api_key] += 1
-        self.seconds[api_key].observe(perf_counter() - self._loop_times.woke_s)
+        self.seconds[api_key].observe(perf_counter() - self.loop_times.woke_s)
 
     def tick_ended(self, connections: Iterable[Connection]) -> None:
         """These connections have sent the responses of the tick, or hold them."""

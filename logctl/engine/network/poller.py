@@ -156,6 +156,9 @@ class TickLoop(asyncio.SelectorEventLoop):
         self._tick_selector.times = LoopTimes()
         return self._tick_selector.times
 
+    def stop_measuring(self) -> None:
+        self._tick_selector.times = None
+
     def close(self) -> None:
         """Close the loop."""
         if self._marker >= 0:
