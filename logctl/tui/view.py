@@ -66,7 +66,7 @@ class ResourceView:
     """Whether it shows what is on this machine, so that its shell command names no cluster."""
     framed: ClassVar[bool] = True
     """False where the body draws frames of its own."""
-    has_charts: ClassVar[bool] = False
+    has_charts: bool = False
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         """Raises UsageError for an argument that is missing or means nothing."""

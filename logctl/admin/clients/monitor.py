@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -40,11 +41,11 @@ _Quotas = Mapping[QuotaEntity, Mapping[str, float]]
 class ClientMonitor:
     """Keeps the members of the groups between rounds, because describing all groups is costly."""
 
-    def __init__(self, wanted: ClientFilter) -> None:
+    def __init__(self, wanted: ClientFilter, *, reads_groups: bool = True) -> None:
         self._wanted = wanted
         self._members: list[GroupClient] = []
         self._group_failures: dict[str, LogctlError] = {}
-        self._groups_due_s = 0.0
+        self._groups_due_s = 0.0 if reads_groups else math.inf
 
     def look(self, session: Session) -> View:
         """Return the clients, busiest first. Raises if no broker answers, and for a filter that cannot be applied."""

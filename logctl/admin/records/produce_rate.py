@@ -10,7 +10,7 @@ carry most of the rate, and the others count with the rate that the last whole l
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Final, NamedTuple
 
 from logctl.client.admin.partition_offsets import spots_at
@@ -44,6 +44,7 @@ class ProduceMeter:
         self._rates: dict[TopicPartition, float] = {}
         self._looks = self._whole_looks = 0
         self._whole_s = 0.0
+        self._unanswered: Collection[TopicPartition] = ()
 
     def look(self, cluster: Cluster, deadline: Deadline) -> ProduceRate:
         """The rates since the last look; unknown after the first. Raises when no leader answers."""
@@ -56,6 +57,7 @@ class ProduceMeter:
         spots = spots_at(cluster, asked, LATEST, False, deadline.at_most(_PATIENCE_S))
         if spots.failures and not spots.found:
             raise next(iter(spots.failures.values()))
+        self._unanswered = spots.failures.keys()
         for place in spots.failures:
             self._rates.pop(place, None)
         self.take({place: spot.offset for place, spot in spots.found.items()}, whole=whole)
@@ -86,6 +88,13 @@ class ProduceMeter:
             by_topic[topic] = by_topic.get(topic, 0.0) + rate
         total = sum(by_topic.values()) if self._looks > 1 else None
         return ProduceRate(by_topic, total, partial)
+
+    def by_leader(self, cluster: Cluster) -> dict[int, dict[TopicPartition, float]]:
+        """Return the rates of the written partitions for each broker that has answered, without internal topics."""
+        written = [place for place, rate in self._rates.items() if rate and not place[0].startswith("__")]
+        led, silent = cluster.by_leader(written), cluster.by_leader(self._unanswered)
+        brokers = sorted(cluster.brokers.keys() - silent.keys()) if self._looks > 1 else []
+        return {broker: {place: self._rates[place] for place in led.get(broker, ())} for broker in brokers}
 
     def _growing(self) -> list[TopicPartition]:
         return sorted(self._rates, key=self._rates.__getitem__, reverse=True)[: self._busiest]

@@ -53,8 +53,13 @@ def topic_past(store: ReadingStore, topic: str) -> PolledSource:
 
 
 def cluster_past(store: ReadingStore, span_s: float) -> PolledSource:
-    """Return the source of the `writes` to the cluster (TOTAL) and to each written topic."""
+    """Return the source of the `writes` to the cluster (TOTAL), to each written topic, and to each leader."""
     return _source(store, "the cluster", span_s, _read_cluster, _KEPT_S[1])
+
+
+def led_by(broker: int) -> str:
+    """Return the name, in the cluster's past, of the partitions that a broker led when that past was read."""
+    return f"led by {broker}"
 
 
 def lag_pasts(store: ReadingStore) -> PolledSource:
@@ -102,6 +107,8 @@ def _read_cluster(session: Session, length_ms: int) -> ReadItems:
     times_s = [at_ms / 1000 for at_ms in writes.times_ms]
     parts = {topic: list(places) for topic, places in groupby(sorted(writes.rates), itemgetter(0))}
     parts[TOTAL] = list(writes.rates)
+    led = session.cluster.by_leader(writes.rates)
+    parts |= {led_by(broker): list(led.get(broker, ())) for broker in session.cluster.brokers}
     items = [{"name": name, "times_s": times_s, "writes": _rounded(writes.total(parts[name]))} for name in parts]
     failure = "the past writes leave out the partitions that could not be read"
     return ReadItems(items, {} if writes.is_complete else {"cluster": failure})

@@ -218,10 +218,22 @@ def _worst_partitions(partitions: Sequence[Item]) -> list[Item]:
 def _produce_rate(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.records.produce_rate import ProduceMeter
 
-    found = kept(session, PRODUCE_RATE.name, ProduceMeter).look(session.cluster, session.deadline)
+    meter = kept(session, PRODUCE_RATE.name, ProduceMeter)
+    found = meter.look(session.cluster, session.deadline)
     items = [{"name": topic, "records_per_s": round(rate, 2)} for topic, rate in found.by_topic.items()]
-    facts = {"records_per_s": found.total, "partial": found.partial}
+    leaders = [_leader_writes(broker, rates) for broker, rates in meter.by_leader(session.cluster).items()]
+    facts = {"records_per_s": found.total, "partial": found.partial, "leaders": leaders}
     return ReadItems(items, facts=facts)
+
+
+def _leader_writes(broker: int, rates: Mapping[tuple[str, int], float]) -> Item:
+    busiest = nlargest(_PARTITIONS_KEPT, rates, key=rates.__getitem__)
+    return {
+        "name": f"node-{broker}",
+        "records_per_s": round(sum(rates.values()), 2),
+        "written": len(rates),
+        "busiest": [[f"{topic}:{number}", round(rates[topic, number], 2)] for topic, number in busiest],
+    }
 
 
 def _produce_state(value: ReadItems) -> object:
@@ -245,6 +257,6 @@ HEALTH: Final = PolledSource("health", 5.0, _health, diagnose=_diagnose_silence)
 LAG: Final = PolledSource("lag", 5.0, _lag, state=_lag_state)
 """Groups with their lag and verdict, each with its worst partitions."""
 PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate, state=_produce_state)
-"""Records a second by topic; the rate of the cluster is a fact."""
+"""Records a second by topic; the rates of the cluster and of its leaders are facts."""
 CHANGES: Final = PolledSource("changes", 10.0, _changes)
 """The newest changes of the shown cluster, the last first. Whether they include the team's is a fact."""

@@ -32,7 +32,20 @@ TOPIC_WRITES: Final = Figure("produce rate", "records_per_s")
 GROUP_LAG: Final = Figure("lag", "total_lag")
 GROUP_WRITES: Final = Figure("lag", "produce_rate")
 GROUP_READS: Final = Figure("lag", "commit_rate")
-FIGURES: Final = (TOPIC_WRITES, GROUP_LAG, GROUP_WRITES, GROUP_READS)
+BROKER_WRITES: Final = Figure("produce rate", "records_per_s", "leaders")
+BROKER_IN: Final = Figure("health", "bytes_in_per_s", "broker_figures")
+BROKER_OUT: Final = Figure("health", "bytes_out_per_s", "broker_figures")
+BROKER_SIZE: Final = Figure("health", "size_bytes", "broker_figures")
+NODE_LOAD: Final = "node load"
+NODE_BUSY: Final = Figure(NODE_LOAD, "busy_percent")
+NODE_REQUESTS: Final = Figure(NODE_LOAD, "requests_per_s")
+NODE_PRODUCE: Final = Figure(NODE_LOAD, "produce_ms")
+NODE_FLUSH: Final = Figure(NODE_LOAD, "flush_ms")
+NODE_OUT: Final = Figure(NODE_LOAD, "bytes_out_per_s")
+FIGURES: Final = (
+    TOPIC_WRITES, GROUP_LAG, GROUP_WRITES, GROUP_READS, BROKER_WRITES, BROKER_IN, BROKER_OUT, BROKER_SIZE,
+    NODE_BUSY, NODE_REQUESTS, NODE_PRODUCE, NODE_FLUSH, NODE_OUT,
+)  # fmt: skip
 TREND_SOURCES: Final = frozenset(figure.source for figure in FIGURES)
 
 
@@ -52,8 +65,12 @@ class Trend:
     def add(self, reading: Reading, now_s: float) -> None:
         if reading.error is not None:
             self._append(reading.failed_s or now_s, {})
-        elif reading.value and reading.read_s is not None and reading.value.facts.get(self.figure.field, 0) is not None:
-            self._append(reading.read_s, self._values(reading.value))  # the first read of a rate has no figure
+        elif reading.value and reading.read_s is not None and not self._is_first_read(reading.value):
+            self._append(reading.read_s, self._values(reading.value))
+
+    def _is_first_read(self, found: ReadItems) -> bool:
+        """Return whether a rate of the items has no figure yet."""
+        return not self.figure.fact and found.facts.get(self.figure.field, 0) is None
 
     def newest(self, name: str = TOTAL) -> float | None:
         return self._newest.get(name)

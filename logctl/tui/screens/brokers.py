@@ -9,17 +9,20 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.listings.units import UNKNOWN, count_text, size_text
 from logctl.admin.nodes.listing import LISTED, described, listed_build
+from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard, changes, opens, opens_row
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, reasons
+from logctl.tui.panes.broker import broker_charts, broker_sources, busiest_table, load_fields
+from logctl.tui.panes.parts import packed_fields
 from logctl.tui.screens.logdirs import LogDirs
 from logctl.tui.screens.partitions import OF_BROKER
-from logctl.tui.view import Detail, ResourceView
+from logctl.tui.view import Detail, PaneTable, ResourceView
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, WARNING, TableColumn, figure, listed
 from logctl.tui.widgets.figure_columns import bar_column
 from logctl.tui.widgets.rate_columns import broker_figure, broker_rate_columns
-from logctl.tui.widgets.styled import table_lines, wrapped
+from logctl.tui.widgets.styled import wrapped
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -30,6 +33,8 @@ _SKEWED_BYTES: Final = 1 << 20
 _FULL_SHARES: Final = ((0.95, ALERT), (0.85, WARNING))
 _BEHIND_MS: Final = 10_000
 """A node that lacks metadata of so long is marked: a controller without a broker cannot be fenced."""
+_PANE_FIELDS: Final = ("FREE", "REPLICAS", "ADDRESS", "RACK", "ROLES", "BUILD", "METADATA-LAG")
+"""The columns that a narrow table leaves out."""
 
 
 def _brokers(session: Session, visible: Sequence[str]) -> ReadItems:
@@ -202,6 +207,7 @@ def _node(**more: Any) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
 class Brokers(ResourceView):
     name = "brokers"
     title = "Brokers"
+    has_charts = True
     actions = (
         opens_row("brokers.partitions", "Partitions", lambda item: ("partitions", f"{OF_BROKER}{item['id']}")),
         START,
@@ -300,29 +306,30 @@ class Brokers(ResourceView):
         return WARNING if abs(item["size_bytes"] - mean_bytes) > max(_SKEWED * mean_bytes, _SKEWED_BYTES) else ""
 
     def detail(self, item: Item, width: int) -> Detail:
-        """The causes that are about the broker, its figures and its log directories."""
+        """The causes that are about the broker, its figures, its busiest partitions and its log directories."""
         causes = [cause for cause in shown_causes(self.store) if cause["subject"] == f"broker {item['id']}"]
         lines = [
             line
             for cause in causes
             for line in wrapped([(f"{cause['title']}: ", WARNING), (cause["detail"], "")], width)
         ]
-        figures = super().detail(item, width)
-        lines += figures.lines if figures else ()
-        if directories := self.store.items(self.detail_sources(item)[0].name):
-            lines += [
-                (),
-                *table_lines(
-                    [column for column in self._log_dirs(item).columns() if not column.wide], directories, width
-                ),
-            ]
-        return Detail(f"Broker {item['id']}", lines)
+        columns = [column for column in self.columns() if column.title in _PANE_FIELDS]
+        fields = [(column.title.lower(), (column.text(item), column.style(item))) for column in columns]
+        lines += packed_fields([*load_fields(self.store, item), *fields], width)
+        log_dirs = self._log_dirs(item)
+        of_directory = [column for column in log_dirs.columns() if not column.wide and column.title != "BROKER"]
+        tables = [busiest_table(self.store, item), PaneTable(of_directory, log_dirs.items())]
+        has_failed = any(map(log_dirs.faulty, log_dirs.items()))
+        return Detail(f"Broker {item['id']}", lines, tables[::-1] if has_failed else tables)
+
+    def charts(self, item: Item) -> ChartSet:
+        return broker_charts(self.store, item)
 
     def _log_dirs(self, item: Item) -> LogDirs:
         return LogDirs(self.store, str(item["id"]))
 
     def detail_sources(self, item: Item) -> Sequence[PolledSource]:
-        return self._log_dirs(item).sources()
+        return *self._log_dirs(item).sources(), *broker_sources(self.store)
 
     def faulty(self, item: Item) -> bool:
         volume = self.store.item(VOLUMES.name, item["name"])

@@ -11,9 +11,11 @@ from logctl.admin.listings.columns import count, size
 from logctl.admin.listings.units import UNKNOWN, size_text
 from logctl.admin.topics.partition_listing import LISTED, MOVING, items_of
 from logctl.common.errors import UsageError
+from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.control.actions import changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import of_metadata, reasons
+from logctl.tui.panes.topic import traffic_charts, traffic_sources
 from logctl.tui.screens.topic_page import TopicPage, summary_source
 from logctl.tui.view import Detail, field_lines
 from logctl.tui.widgets.columns import (
@@ -243,6 +245,7 @@ class Partitions(TopicPage):
         super().__init__(store, argument)
         interval_s = 5.0 if not argument or argument.startswith(OF_BROKER) else 2.0
         self.topic = "" if argument.startswith(OF_BROKER) else argument
+        self.has_charts = bool(self.topic)
         self._rows = PolledSource(f"partitions {argument}".rstrip(), interval_s, _Partitions(argument))
 
     def sources(self) -> Sequence[PolledSource]:
@@ -261,6 +264,12 @@ class Partitions(TopicPage):
         faults = [[(f"{fault}: ", _STYLES.get(fault, MUTED)), (_meaning(item, fault), "")] for fault in worst_first]
         explained = [piece for line in faults for piece in wrapped(line, width, 2)]
         return Detail(item["name"], [*field_lines(fields, width), *explained])
+
+    def charts(self, item: Item) -> ChartSet:
+        return traffic_charts(self.store, self.topic, "Writes to all partitions") if self.topic else ChartSet()
+
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        return traffic_sources(self.store, self.topic) if self.topic else ()
 
     def columns(self) -> Sequence[TableColumn]:
         styles = {

@@ -14,15 +14,19 @@ from logctl.admin.topics.service_topics import is_service_state
 from logctl.admin.topics.usage_listing import last_write_text
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
+from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, TOPICS, read_rows, reasons
+from logctl.tui.panes.parts import packed_fields
+from logctl.tui.panes.topic import TopicPane, traffic_charts
+from logctl.tui.screens.partitions import Partitions
 from logctl.tui.screens.sql import first_rows
 from logctl.tui.screens.topic_page import FAULTS, faults_role, faults_text, figure_meter, records_text, topic_faults
-from logctl.tui.view import Detail, ResourceView, field_lines
+from logctl.tui.view import Detail, PaneTable, ResourceView
 from logctl.tui.widgets.columns import ESSENTIAL, MUTED, NOT_READ, TableColumn, figure, listed
 from logctl.tui.widgets.rate_columns import topic_rate_columns
-from logctl.tui.widgets.styled import Line, table_lines
+from logctl.tui.widgets.styled import Line, Span, cut
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -31,10 +35,6 @@ if TYPE_CHECKING:
 _FIGURES: Final = "topic figures"
 _READERS: Final = "topic readers"
 _READERS_EVERY_S: Final = 15.0
-_READERS_SHOWN: Final = 12
-_SHORT_LIST: Final = 20
-_PARTITIONS_SHOWN: Final = 30
-_PARTITION_TITLES: Final = ("LEADER", "REPLICAS", "ISR", "FAULTS")
 _FEW_PARTITIONS: Final = 500
 """Up to this number the figures of all topics are read, so that the list can be sorted by them."""
 
@@ -101,6 +101,7 @@ def _to_empty(items: Sequence[Item]) -> Mapping[str, Any]:
 class Topics(ResourceView):
     name = "topics"
     title = "Topics"
+    has_charts = True
     actions = (
         opens("topics.messages", "Records", "messages", "enter|m"),
         changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
@@ -166,47 +167,39 @@ class Topics(ResourceView):
         return {column.title: column.text for column in self.columns()}
 
     def detail(self, item: Item, width: int) -> Detail | None:
-        cells, faults = self._cells, self._faults(item)
+        pane, partitions = self._pane(item), Partitions(self.store, item["name"])
+        of_partitions = pane.partition_table(partitions.items(), {col.title: col for col in partitions.columns()})
+        readers = pane.reader_table()
+        lines = packed_fields([*self._fields(item), *pane.skew_fields()], width)
+        lines.append(cut([("readers ", MUTED), *self._reader_names(item, readers)], width))
         is_moving = any(move["topic"] == item["name"] for move in self.store.fact(HEALTH.name, "moves") or ())
-        fields: list[tuple[str, str | Line]] = [
-            ("partitions", f"{item['partitions']:,}, replication {item['replication_factor']}{', moving' * is_moving}"),
+        shape = f"{counted(item['partitions'], 'partition')}, replication {item['replication_factor']}"
+        title = f"{item['name']}  {shape}{', moving' * is_moving}"
+        return Detail(title, lines, [of_partitions, pane.writer_table(), readers])
+
+    def _fields(self, item: Item) -> list[tuple[str, Span]]:
+        cells, faults = self._cells, self._faults(item)
+        sizes = self.store.item(SIZES.name, item["name"]) or {}
+        remote = REMOTE_SIZES[:2] if "remote_bytes" in sizes else ()
+        is_written = (self.store.item(_FIGURES, item["name"]) or {}).get("records_per_s")
+        texts = [
             ("size", cells["SIZE"](item)),
             ("on disk", cells["ON-DISK"](item)),
-            *self._remote_fields(item),
+            *((column.title.lower(), str(column.cell(sizes))) for column in remote),
             ("records", cells["RECORDS"](item)),
-            ("rate", cells["RATE"](item)),
-            *((title.lower(), text) for title in ("IN", "OUT") if (text := cells[title](item)) != UNKNOWN),
-            ("last write", figure(_LAST_WRITE, self.store, _FIGURES, missing=NOT_READ).text(item)),
             ("retention", cells["RETENTION"](item)),
-            ("readers", self._reader_names(item)),
-            ("faults", [(faults_text(faults) or self._faults_text(item), faults_role(faults))]),
+            ("last write", "" if is_written else figure(_LAST_WRITE, self.store, _FIGURES).text(item)),
         ]
-        return Detail(item["name"], [*field_lines(fields, width), *self._partition_lines(item, width)])
+        return [("faults", (faults_text(faults), faults_role(faults))), *((label, (text, "")) for label, text in texts)]
 
-    def _remote_fields(self, item: Item) -> list[tuple[str, str]]:
-        sizes = self.store.item(SIZES.name, item["name"]) or {}
-        shown = REMOTE_SIZES[:2] if "remote_bytes" in sizes else ()
-        return [(column.title.lower(), str(column.cell(sizes))) for column in shown]
+    def charts(self, item: Item) -> ChartSet:
+        return traffic_charts(self.store, item["name"])
 
     def detail_sources(self, item: Item) -> Sequence[PolledSource]:
-        """The partitions of a faulty topic, and of any topic if the list is short and leaves the pane large."""
-        if not self._faults(item) and len(self.items()) > _SHORT_LIST:
-            return ()
-        from logctl.tui.screens.partitions import Partitions
+        return Partitions(self.store, item["name"]).sources()[0], *self._pane(item).sources()
 
-        return Partitions(self.store, item["name"]).sources()[:1]
-
-    def _partition_lines(self, item: Item, width: int) -> list[Line]:
-        """The faulty partitions first."""
-        partitions = [partition for source in self.detail_sources(item) for partition in self.store.items(source.name)]
-        if not partitions:
-            return []
-        from logctl.tui.screens.partitions import Partitions
-
-        number = listed(plain("PARTITION", "partition", number=True))
-        columns = [column for column in Partitions(self.store).columns() if column.title in _PARTITION_TITLES]
-        shown = sorted(partitions, key=lambda partition: not partition["faults"])[:_PARTITIONS_SHOWN]
-        return table_lines([number, *columns], shown, width)
+    def _pane(self, item: Item) -> TopicPane:
+        return TopicPane(self.store, item["name"], lambda: self._readers(item) or ())
 
     def faulty(self, item: Item) -> bool:
         return bool(self._faults(item))
@@ -231,23 +224,18 @@ class Topics(ResourceView):
         count = self._reader_count(item)
         return NOT_READ if count is None else f"{count:,}{'+' * bool(self.store.fact(_READERS, 'failures'))}"
 
-    def _reader_names(self, item: Item) -> Line:
-        readers = self._readers(item)
-        if readers is None:
+    def _reader_names(self, item: Item, readers: PaneTable) -> Line:
+        """Return the readers in one line, since a small pane has no room for their table."""
+        if self._readers(item) is None:
             return [(NOT_READ, MUTED)]
-        spans = [
-            span
-            for group, members in readers[:_READERS_SHOWN]
-            for span in (
-                (", ", ""),
-                (group, ""),
-                (f" ({counted(members, 'member') if members else 'no members'})", MUTED),
-            )
-        ][1:]
-        more = [(f" and {len(readers) - _READERS_SHOWN:,} more", "")] if len(readers) > _READERS_SHOWN else []
+        spans: list[Span] = []
+        for reader in readers.items:
+            members = counted(reader["members"], "member") if reader["members"] else "no members"
+            lag = "" if reader["lag"] is None else f" lag {reader['lag']:,}"
+            spans += [(", " if spans else "", ""), (reader["name"], ""), (f" ({members}){lag}", MUTED)]
         doubt = "; groups that could not be checked may also read the topic"
         unread = [(doubt, MUTED)] if self.store.fact(_READERS, "failures") else []
-        return [*(spans or [("none", MUTED)]), *more, *unread]
+        return [*(spans or [("none", MUTED)]), *unread]
 
     def _faults(self, item: Item) -> dict[str, int]:
         return topic_faults(self.store, item["name"])

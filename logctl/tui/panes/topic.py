@@ -1,0 +1,203 @@
+"""The pane of a topic: its traffic, the skew of its partitions, its writers and its readers."""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from heapq import nlargest
+from operator import itemgetter
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.listings.columns import Column, count, plain
+from logctl.admin.listings.units import rate_text, size_text
+from logctl.tui.charts.drawing import PER_SECOND, RECORDS, Chart, ChartSet, Curve
+from logctl.tui.charts.marks import time_marks
+from logctl.tui.charts.pasts import loading_remarks, past_notes
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.past import past_series, topic_past
+from logctl.tui.data.sources import CHANGES, HEALTH, PRODUCE_RATE
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.data.trends import TOPIC_WRITES
+from logctl.tui.panes.parts import current_items, relative_bars
+from logctl.tui.view import PaneTable
+from logctl.tui.widgets.columns import MUTED, WARNING, TableColumn, listed
+from logctl.tui.widgets.rate_columns import topic_rate
+from logctl.tui.widgets.styled import Span
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.client.positions import TopicPartition
+
+_ROWS: Final = 30
+_GROUPS_READ: Final = 50
+_RATE_SPAN_S: Final = 60.0
+"""Producers without keys fill one partition at a time, which looks like skew in a short span."""
+_PATIENCE_S: Final = 2.0
+_SKEWED: Final = 2.0
+
+
+def traffic_sources(store: ReadingStore, topic: str) -> Sequence[PolledSource]:
+    return topic_past(store, topic), PRODUCE_RATE, CHANGES
+
+
+def traffic_charts(store: ReadingStore, topic: str, title: str = "Writes") -> ChartSet:
+    """Return the records a second that are written to a topic, with the present bytes in and out."""
+    source = topic_past(store, topic)
+    writes = past_series(store, source.name, topic, "writes").filled_with(store.trend(TOPIC_WRITES).series(topic))
+    loading, notes = loading_remarks(store, source), past_notes(store, source, topic)
+    if not (writes.is_known or loading):
+        return ChartSet(notes=notes)
+    byte_rates = [
+        (f"{direction} {rate_text(rate)}", MUTED)
+        for direction in ("in", "out")
+        if (rate := topic_rate(store, direction, topic)) is not None and not store.is_stale(HEALTH)
+    ]
+    chart = Chart(title, PER_SECOND, [Curve(writes, "writes")], [*loading, *byte_rates])
+    return ChartSet([chart], time_marks(store), notes)
+
+
+class TopicPane(NamedTuple):
+    """`readers`: returns each group that reads the topic, with the number of its members that do."""
+
+    store: ReadingStore
+    topic: str
+    readers: Callable[[], Sequence[tuple[str, int]]]
+
+    @property
+    def shares(self) -> PolledSource:
+        return PolledSource(f"writes by partition of {self.topic}", 3.0, _ShareReader(self.topic))
+
+    @property
+    def writers(self) -> PolledSource:
+        return PolledSource(f"writers of {self.topic}", 10.0, partial(_read_writers, self.topic))
+
+    @property
+    def lags(self) -> PolledSource:
+        return PolledSource(f"lag in topic {self.topic}", 5.0, self._read_lags)
+
+    def sources(self) -> Sequence[PolledSource]:
+        lags = [self.lags] if self.readers() else []
+        return *traffic_sources(self.store, self.topic), self.shares, self.writers, *lags
+
+    def skew_fields(self) -> list[tuple[str, Span]]:
+        """Return the busiest and the largest partition, each relative to the mean of all partitions."""
+        rows, fields = current_items(self.store, self.shares), []
+        for label, field in (("busiest", "writes"), ("largest", "size_bytes")):
+            values = [row[field] for row in rows]
+            if len(values) > 1 and None not in values and any(values):
+                ratio = max(values) * len(values) / sum(values)
+                text = f"partition {max(rows, key=itemgetter(field))['partition']}, {ratio:.1f}x the mean"
+                fields.append((label, (text, WARNING if ratio >= _SKEWED else "")))
+        return fields
+
+    def partition_table(self, partitions: Sequence[Item], columns: Mapping[str, TableColumn]) -> PaneTable:
+        """Return the faulty partitions, and then the busiest. The rows and columns are those of the partitions view."""
+        shares = {row["name"]: row for row in current_items(self.store, self.shares)}
+
+        def rank(partition: Item) -> tuple[bool, float, int]:
+            share = shares.get(partition["name"], {})
+            return bool(partition["faults"]), share.get("writes") or 0, share.get("size_bytes") or 0
+
+        rows = [{**row, **shares.get(row["name"], {})} for row in nlargest(_ROWS, partitions, key=rank)]
+        has_faults = any(row["faults"] for row in rows)
+        shown = [
+            listed(plain("PARTITION", "partition", number=True)),
+            columns["LEADER"]._replace(spare=1 if has_faults else 4),
+            columns["REPLICAS"]._replace(spare=5),
+            *([columns["ISR"]._replace(spare=1), columns["FAULTS"]] if has_faults else []),
+            *relative_bars("WRITES", rows, "writes", PER_SECOND.text, spare=2),
+            *relative_bars("SIZE", rows, "size_bytes", lambda size: size_text(round(size)), spare=3),
+        ]
+        return PaneTable(shown, rows, len(partitions))
+
+    def writer_table(self) -> PaneTable:
+        writers = current_items(self.store, self.writers)
+        rows = writers[:_ROWS]
+        throttled = Column("THROTTLED", lambda row: f"{row['throttled_percent'] or 0}%", number=True)
+        columns = [
+            listed(plain("WRITER", "label")),
+            *([listed(plain("ADDRESS", "address", spare=2))] if any(row["address"] for row in rows) else []),
+            *relative_bars("IN", rows, "bytes_in_per_s", rate_text),
+            *relative_bars("WRITES", rows, "records_in_per_s", PER_SECOND.text),
+            *([listed(throttled, lambda row: WARNING)] if any(row["throttled_percent"] for row in rows) else []),
+        ]
+        return PaneTable(columns, rows, len(writers))
+
+    def reader_table(self) -> PaneTable:
+        """Return the groups, the largest lag in this topic first."""
+        lags = {row["name"]: row["lag"] for row in current_items(self.store, self.lags)}
+        readers: list[Item] = [
+            {"name": name, "members": members, "lag": lags.get(name)} for name, members in self.readers()
+        ]
+        rows = nlargest(_ROWS, readers, key=lambda row: row["lag"] or 0)
+        columns = [listed(plain("READER", "name")), listed(count("MEMBERS", "members", spare=1))]
+        return PaneTable([*columns, *relative_bars("LAG", rows, "lag", RECORDS.text)], rows, len(readers))
+
+    def _read_lags(self, session: Session, visible: Sequence[str]) -> ReadItems:
+        from logctl.admin.groups.groups import GroupSelection
+        from logctl.admin.groups.lag.reading import lag_of_groups
+
+        groups = GroupSelection(tuple(name for name, _ in self.readers()[:_GROUPS_READ]))
+        if not groups.names:  # would select all groups
+            return ReadItems(())
+        found = lag_of_groups(
+            session.cluster, groups, session.deadline, times=False, without_markers=True, topics=[self.topic]
+        )
+        lags = {lag.group.name: [row.lag for row in lag.partitions if row.lag is not None] for lag in found.groups}
+        return ReadItems([{"name": name, "lag": sum(known)} for name, known in lags.items() if known])
+
+
+class _ShareReader:
+    """Reads the size of each partition at its leader, and its writes since the oldest read of the last minute."""
+
+    def __init__(self, topic: str) -> None:
+        self._topic = topic
+        self._ends: deque[tuple[float, Mapping[TopicPartition, int]]] = deque()
+
+    def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
+        from logctl.client.admin.log_dirs import leader_sizes
+        from logctl.client.admin.partition_offsets import spots_at
+        from logctl.wire.special_timestamps import LATEST
+
+        cluster, deadline = session.cluster, session.deadline
+        topics = cluster.refresh(deadline, [self._topic]).topics
+        places = [(self._topic, number) for topic in topics for number in range(len(topic.partitions))]
+        spots = spots_at(cluster, places, LATEST, False, deadline.at_most(_PATIENCE_S))
+        rates = self._rates({place: spot.offset for place, spot in spots.found.items()}, time.monotonic())
+        sizes = leader_sizes(cluster, spots.found, deadline.at_most(_PATIENCE_S))
+        items = [
+            {
+                "name": f"{topic}:{number}",
+                "partition": number,
+                "writes": rates.get((topic, number)),
+                "size_bytes": sizes.get((topic, number)),
+            }
+            for topic, number in places
+        ]
+        return ReadItems(items)
+
+    def _rates(self, ends: Mapping[TopicPartition, int], now_s: float) -> dict[TopicPartition, float]:
+        while len(self._ends) > 1 and self._ends[0][0] < now_s - _RATE_SPAN_S:
+            self._ends.popleft()
+        since_s, before = self._ends[0] if self._ends else (now_s, {})
+        self._ends.append((now_s, ends))
+        return {
+            place: round((end - before[place]) / (now_s - since_s), 2)
+            for place, end in ends.items()
+            if place in before and before[place] <= end
+        }
+
+
+def _read_writers(topic: str, session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.admin.clients.listing import client_label
+    from logctl.admin.clients.monitor import ClientMonitor
+    from logctl.client.admin.clients import ClientFilter
+
+    clients = ClientMonitor(ClientFilter(topic), reads_groups=False).look(session).items
+    return ReadItems([{**client, "label": client_label(client)} for client in clients if _has_written(client)])
+
+
+def _has_written(client: Item) -> bool:
+    return client["producer_id"] is not None or any(flow["bytes_in_per_s"] is not None for flow in client["traffic"])
