@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
-from logctl.wire.messages.describe_build import DescribeBuildRequest, LoadTotals
-
-_PATIENCE_S: Final = 2.0
+from logctl.wire.messages.describe_build import LoadTotals
 
 
 class NodeLoad(NamedTuple):
@@ -20,14 +16,6 @@ class NodeLoad(NamedTuple):
     produce_ms: float | None
     flush_ms: float | None
     bytes_out_per_s: float
-
-
-def load_totals(cluster: Cluster, deadline: Deadline) -> dict[int, LoadTotals]:
-    """Return the totals by broker, without the brokers that do not answer, refuse, or do not report their load."""
-    cluster.refresh(deadline, ())
-    requests = dict.fromkeys(cluster.brokers, DescribeBuildRequest(with_load=True))
-    responses = cluster.scatter(requests, deadline.at_most(_PATIENCE_S)).answers
-    return {broker: response.load for broker, response in responses.items() if response.load.epoch}
 
 
 def loads_between(before: Mapping[int, LoadTotals], after: Mapping[int, LoadTotals]) -> dict[int, NodeLoad]:

@@ -1,4 +1,4 @@
-"""The builds that running nodes report (DescribeBuild), and what is known of nodes without that API."""
+"""The builds and loads that running nodes report (DescribeBuild), and what is known of nodes without that API."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from logctl.wire import errors
 from logctl.wire.api import BY_NAME
 
 if TYPE_CHECKING:
-    from logctl.wire.messages.describe_build import DescribeBuildResponse
+    from logctl.wire.messages.describe_build import DescribeBuildRequest, DescribeBuildResponse, LoadTotals
 
 _BEFORE_BUILDS: Final = Build("0.1.0")
 """Every release without DescribeBuild has this version."""
@@ -39,18 +39,14 @@ def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -
     An id that is no live broker is taken for a separate controller, which is asked through one of the named brokers, or
     through any broker if none is named. The error is NotOffered if the controller or these brokers lack the API.
     """
-    from logctl.wire.messages.describe_build import DescribeBuildRequest
-
     wanted = set(node_ids)
     controllers = sorted(wanted - cluster.brokers.keys())
     brokers = sorted(wanted & cluster.brokers.keys() or (cluster.brokers if controllers else ()))
     of_brokers = deadline.at_most(deadline.left_s / 2) if controllers else deadline
-    responses, missing = cluster.scatter(dict.fromkeys(brokers, DescribeBuildRequest()), of_brokers)
+    responses, missing = cluster.scatter(dict.fromkeys(brokers, _request()), of_brokers)
     relays = [cluster.address(broker) for broker in responses]
     if controllers and relays:
-        requests = {
-            voter: (relays[index % len(relays)], DescribeBuildRequest(voter)) for index, voter in enumerate(controllers)
-        }
+        requests = {voter: (relays[index % len(relays)], _request(voter)) for index, voter in enumerate(controllers)}
         relayed = cluster.client.scatter(requests, deadline)
         responses, missing = {**responses, **relayed.answers}, {**missing, **relayed.missing}
     else:
@@ -70,6 +66,18 @@ def nodes_by_build(builds: Mapping[int, NodeBuild]) -> dict[Build, list[int]]:
         if node.build is not None:
             nodes.setdefault(node.build, []).append(node_id)
     return nodes
+
+
+def load_totals(cluster: Cluster, deadline: Deadline) -> dict[int, LoadTotals]:
+    """Return the totals by broker, without the brokers that do not answer, refuse, or do not report their load."""
+    responses = cluster.scatter(dict.fromkeys(cluster.brokers, _request(with_load=True)), deadline).answers
+    return {broker: response.load for broker, response in responses.items() if response.load.epoch}
+
+
+def _request(voter_id: int = -1, *, with_load: bool = False) -> DescribeBuildRequest:
+    from logctl.wire.messages.describe_build import DescribeBuildRequest
+
+    return DescribeBuildRequest(voter_id, with_load)
 
 
 def _reported(node_id: int, response: DescribeBuildResponse) -> NodeBuild | LogctlError:

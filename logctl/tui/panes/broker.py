@@ -18,13 +18,14 @@ from logctl.tui.data.sources import CHANGES, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.panes.parts import current_items, relative_bars
 from logctl.tui.view import PaneTable
-from logctl.tui.widgets.columns import listed
+from logctl.tui.widgets.columns import MUTED, listed
 from logctl.tui.widgets.styled import Span
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.wire.messages.describe_build import LoadTotals
 
+_PATIENCE_S: Final = 2.0
 _BAR_CELLS: Final = 12
 _PERCENT: Final = Unit(lambda percent: f"{percent:.0f}%", scales=((1, "%"),))
 _LATENCY: Final = Unit(
@@ -47,9 +48,11 @@ class _LoadReader:
         self._totals: Mapping[int, LoadTotals] = {}
 
     def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.nodes.node_load import load_totals, loads_between
+        from logctl.admin.nodes.node_load import loads_between
+        from logctl.client.admin.builds import load_totals
 
-        before, self._totals = self._totals, load_totals(session.cluster, session.deadline)
+        session.cluster.refresh(session.deadline, ())
+        before, self._totals = self._totals, load_totals(session.cluster, session.deadline.at_most(_PATIENCE_S))
         loads = loads_between(before, self._totals)
         return ReadItems([{"name": f"node-{broker}", **load._asdict()} for broker, load in loads.items()])
 
@@ -88,7 +91,8 @@ def broker_charts(store: ReadingStore, broker: Item) -> ChartSet:
     source, name = cluster_past(store, store.window.span_s), led_by(broker["id"])
     writes = continued(past_series(store, source.name, name, "writes"), series(trends.BROKER_WRITES))
     loading = loading_remarks(store, source)
-    led = Chart("Writes to led partitions", PER_SECOND, [Curve(writes, "writes")], loading)
+    sampled = [("sampled", MUTED)] if store.fact(PRODUCE_RATE.name, "partial") else []
+    led = Chart("Writes to led partitions", PER_SECOND, [Curve(writes, "writes")], [*loading, *sampled])
     bytes_out = scraped if (scraped := series(trends.BROKER_OUT)).newest is not None else series(trends.NODE_OUT)
     traffic = Curve(series(trends.BROKER_IN), "writes", "in"), Curve(bytes_out, "reads", "out")
     times = Curve(series(trends.NODE_PRODUCE), "writes", "produce"), Curve(series(trends.NODE_FLUSH), "reads", "flush")
