@@ -17,6 +17,7 @@ from logctl.tui.charts.marks import time_marks
 from logctl.tui.charts.pasts import loading_remarks, past_notes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.past import past_series, topic_past
+from logctl.tui.data.series import Series
 from logctl.tui.data.sources import CHANGES, HEALTH, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.data.trends import TOPIC_WRITES
@@ -34,18 +35,28 @@ _ROWS: Final = 30
 _GROUPS_READ: Final = 50
 _RATE_SPAN_S: Final = 60.0
 """Producers without keys fill one partition at a time, which looks like skew in a short span."""
+_TOTALS_KEPT: Final = 200
+"""Enough to continue a past until that past is read again."""
 _PATIENCE_S: Final = 2.0
 _SKEWED: Final = 2.0
 
 
 def traffic_sources(store: ReadingStore, topic: str) -> Sequence[PolledSource]:
-    return topic_past(store, topic), PRODUCE_RATE, CHANGES
+    """Return the chart's sources. A recording has the rates of all topics, also of those that were not selected."""
+    return topic_past(store, topic), _shares(topic), CHANGES, *([PRODUCE_RATE] if store.is_replay else [])
+
+
+def _shares(topic: str) -> PolledSource:
+    return PolledSource(f"writes by partition of {topic}", 3.0, _ShareReader(topic))
 
 
 def traffic_charts(store: ReadingStore, topic: str, title: str = "Writes") -> ChartSet:
     """Return the records a second that are written to a topic, with the present bytes in and out."""
     source = topic_past(store, topic)
-    writes = past_series(store, source.name, topic, "writes").filled_with(store.trend(TOPIC_WRITES).series(topic))
+    own = Series(*zip(*store.fact(_shares(topic).name, "totals") or (), strict=True))
+    writes = past_series(store, source.name, topic, "writes").filled_with(own)
+    if store.is_replay:
+        writes = writes.filled_with(store.trend(TOPIC_WRITES).series(topic))
     loading, notes = loading_remarks(store, source), past_notes(store, source, topic)
     if not (writes.is_known or loading):
         return ChartSet(notes=notes)
@@ -67,7 +78,7 @@ class TopicPane(NamedTuple):
 
     @property
     def shares(self) -> PolledSource:
-        return PolledSource(f"writes by partition of {self.topic}", 3.0, _ShareReader(self.topic))
+        return _shares(self.topic)
 
     @property
     def writers(self) -> PolledSource:
@@ -79,7 +90,7 @@ class TopicPane(NamedTuple):
 
     def sources(self) -> Sequence[PolledSource]:
         lags = [self.lags] if self.readers() else []
-        return *traffic_sources(self.store, self.topic), self.shares, self.writers, *lags
+        return *traffic_sources(self.store, self.topic), self.writers, *lags
 
     def skew_fields(self) -> list[tuple[str, Span]]:
         """Return the busiest and the largest partition, each relative to the mean of all partitions."""
@@ -149,12 +160,26 @@ class TopicPane(NamedTuple):
         return ReadItems([{"name": name, "lag": sum(known)} for name, known in lags.items() if known])
 
 
+class _Ends(NamedTuple):
+    read_s: float
+    offsets: Mapping[TopicPartition, int]
+
+    def rates_since(self, before: _Ends) -> dict[TopicPartition, float]:
+        return {
+            place: (end - before.offsets[place]) / (self.read_s - before.read_s)
+            for place, end in self.offsets.items()
+            if before.read_s < self.read_s and place in before.offsets and before.offsets[place] <= end
+        }
+
+
 class _ShareReader:
-    """Reads the size of each partition at its leader, and its writes since the oldest read of the last minute."""
+    """Reads the size of each partition at its leader, and its writes since the oldest read of the last minute.
+    The fact `totals` has the time of each read, with the writes to the topic since the read before."""
 
     def __init__(self, topic: str) -> None:
         self._topic = topic
-        self._ends: deque[tuple[float, Mapping[TopicPartition, int]]] = deque()
+        self._ends: deque[_Ends] = deque()
+        self._totals: deque[tuple[float, float | None]] = deque(maxlen=_TOTALS_KEPT)
 
     def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
         from logctl.client.admin.log_dirs import leader_sizes
@@ -165,7 +190,8 @@ class _ShareReader:
         topics = cluster.refresh(deadline, [self._topic]).topics
         places = [(self._topic, number) for topic in topics for number in range(len(topic.partitions))]
         spots = spots_at(cluster, places, LATEST, False, deadline.at_most(_PATIENCE_S))
-        rates = self._rates({place: spot.offset for place, spot in spots.found.items()}, time.monotonic())
+        self._add(_Ends(time.monotonic(), {place: spot.offset for place, spot in spots.found.items()}), len(places))
+        rates = self._ends[-1].rates_since(self._ends[0])
         sizes = leader_sizes(cluster, spots.found, deadline.at_most(_PATIENCE_S))
         items = [
             {
@@ -176,18 +202,16 @@ class _ShareReader:
             }
             for topic, number in places
         ]
-        return ReadItems(items)
+        return ReadItems(items, facts={"totals": list(self._totals)})
 
-    def _rates(self, ends: Mapping[TopicPartition, int], now_s: float) -> dict[TopicPartition, float]:
-        while len(self._ends) > 1 and self._ends[0][0] < now_s - _RATE_SPAN_S:
+    def _add(self, ends: _Ends, partitions: int) -> None:
+        if self._ends:
+            rates = ends.rates_since(self._ends[-1])
+            total = round(sum(rates.values()), 2) if len(rates) == partitions else None
+            self._totals.append((round(time.time(), 1), total))
+        while len(self._ends) > 1 and self._ends[0].read_s < ends.read_s - _RATE_SPAN_S:
             self._ends.popleft()
-        since_s, before = self._ends[0] if self._ends else (now_s, {})
-        self._ends.append((now_s, ends))
-        return {
-            place: round((end - before[place]) / (now_s - since_s), 2)
-            for place, end in ends.items()
-            if place in before and before[place] <= end
-        }
+        self._ends.append(ends)
 
 
 def _read_writers(topic: str, session: Session, visible: Sequence[str]) -> ReadItems:

@@ -49,6 +49,8 @@ def test_a_topic_shows_its_hot_partition_first_and_its_writer(node):
         dash.wait_for("returns")
         dash.press("down")
         write_until_shown(node, dash, "busiest partition 2, 4.0x the mean", r"PARTITION .*\n\W+2 ", r"shop .*B/s")
+        write_until_shown(node, dash, r"Writes  [1-9]")
+        assert dash.app.store.reading("produce rate").value is None, "only the selected topic is read"
 
 
 def test_a_broker_shows_its_load_without_a_metrics_endpoint(node):
