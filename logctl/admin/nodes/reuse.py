@@ -36,9 +36,9 @@ class Reuse:
             self._until_s[name] = now_s + min(cost_s * factor, _LONGEST_S)
 
     def keep_if_idle(self, name: str, now_s: float, state: object, read_bytes: int, budget: IdleBudget) -> None:
-        """After `reading`, keep the result fresh for longer if `state` is the same as after the earlier reads."""
+        """After a read, keep the result fresh for longer if `state` is the same as after the earlier reads."""
         pause_s = self._backoffs.setdefault(name, IdleBackoff(budget)).pause_s(state, read_bytes, now_s)
-        self._until_s[name] = max(self._until_s[name], now_s + pause_s)
+        self._until_s[name] = max(self._until_s.get(name, now_s), now_s + pause_s)
 
 
 class NoReuse(Reuse):

@@ -10,6 +10,8 @@ The next read begins one interval after the last one ended, and later where a re
 a slow cluster is not loaded further. After failures the pause doubles up to ten seconds. A source whose `state` stays
 the same is read less often (`IdleBackoff`). Sources that no screen watches send nothing.
 
+Sources with the same `beat_s` shorten their pauses so that their reads begin together, and can share data.
+
 A source that is `of_window` reads about the items in the window only, and reads again soon after others have come into
 it.
 """
@@ -33,6 +35,7 @@ if TYPE_CHECKING:
 Item = Mapping[str, Any]
 
 _FAILURE_PAUSE_MAX_S: Final = 10.0
+_CPU_PAUSE_MAX_S: Final = 30.0
 _WINDOW_PAUSE_S: Final = 0.2
 """The least time between two reads about the window, while the operator scrolls."""
 _SESSION_PATIENCE_S: Final = 2.0
@@ -62,7 +65,9 @@ Read = Callable[["Session", Sequence[str]], ReadItems]
 
 class PolledSource(NamedTuple):
     """What is read, and how often. `of_window`: only about the items in the window. `diagnose`: gives the cause of
-    a failed read. `state`: gives a value that stays equal while the source is idle."""
+    a failed read. `state`: gives a value that stays equal while the source is idle. `beat_s`: reads begin at
+    multiples of this time. `cpu_factor`: from the second read on, the pause is this multiple of the read's CPU time, if
+    that is longer than the interval."""
 
     name: str
     interval_s: float
@@ -70,13 +75,15 @@ class PolledSource(NamedTuple):
     of_window: bool = False
     diagnose: Callable[[Session, LogctlError], Item] | None = None
     state: Callable[[ReadItems], object] | None = None
+    beat_s: float = 0.0
+    cpu_factor: float = 0.0
 
 
 class Reading(NamedTuple):
     """The newest state of a source. `read_s`: when the value was read, in seconds since 1970; None before the first
     value. `error`: why the newest read failed. `took_s` and `requests`: what the read cost.
     `failed_s`: when a recorded read failed. `cause`: of the error, where the source has a diagnosis.
-    `idle_pause_s`: the least time until the next read, because nothing has changed."""
+    `idle_pause_s`: the least time until the next read, because nothing has changed or the read is costly."""
 
     source: str
     value: ReadItems | None = None
@@ -100,6 +107,7 @@ class Collector:
         self._visible: Sequence[str] = ()
         self.sessions = SessionPool(connect)
         self._deliver = deliver
+        self._began_s = time.monotonic()
         self._workers: dict[str, _Worker] = {}
 
     @property
@@ -161,6 +169,9 @@ class Collector:
         if self.frozen:
             return None
         interval_s = max(max(source.interval_s, reading.idle_pause_s) * self.pace, 2 * reading.took_s)
+        if (beat_s := source.beat_s * self.pace) and not failures:
+            pause_s = interval_s - (time.monotonic() - self._began_s + interval_s) % beat_s
+            return pause_s if reading.took_s + pause_s >= beat_s / 5 else pause_s + beat_s  # a rate needs some time
         return min(interval_s * float(2**failures), max(interval_s, _FAILURE_PAUSE_MAX_S))
 
     # For the workers.
@@ -224,10 +235,14 @@ class _Worker:
             return
         client = session.cluster.client
         requests_before, bytes_before = client.requests_sent, client.traffic_bytes
+        cpu_before_s = time.thread_time()
         value = self.source.read(session._replace(watched=True), self._collector.visible)
         _ = value.by_name  # made here and not in the thread of the screen
         state = self.source.state(value) if self.source.state and not value.errors else None
         pause_s = self._backoff.pause_s(state, client.traffic_bytes - bytes_before, time.monotonic())
+        cpu_pause_s = min(_CPU_PAUSE_MAX_S, self.source.cpu_factor * (time.thread_time() - cpu_before_s))
+        if self._newest.value is not None and cpu_pause_s > self.source.interval_s:
+            pause_s = max(pause_s, cpu_pause_s)
         requests = client.requests_sent - requests_before
         self._newest = Reading(self.source.name, value, time.time(), requests=requests, idle_pause_s=pause_s)
 

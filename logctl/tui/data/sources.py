@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
-from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.common.errors import Cancelled, LogctlError
@@ -15,6 +14,7 @@ from logctl.tui.data.collect import Item, PolledSource, ReadItems
 if TYPE_CHECKING:
     from logctl.admin.catalogue.read_registry import Poll
     from logctl.admin.contexts.session import Session
+    from logctl.admin.groups.lag.shared_samples import SharedSampler
     from logctl.admin.health.causes.incident_log import IncidentLog
     from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.byte_rates import ByteRates
@@ -25,11 +25,6 @@ Kept = TypeVar("Kept")
 _MANY_PARTITIONS: Final = 1000
 _LARGE_TIMEOUT_FACTOR: Final = 3
 _CHANGES_KEPT: Final = 200
-_PARTITIONS_KEPT: Final = 12
-_PARTITION_FIELDS: Final = (
-    "topic", "partition", "committed", "lag", "client_id", "verdict", "diagnosis", "reason", "remedy",
-    "commit_rate", "produce_rate", "share", "progress",
-)  # fmt: skip
 
 
 def reasons(failures: Mapping[str, LogctlError]) -> dict[str, str]:
@@ -120,20 +115,27 @@ def _with_time_for_groups(session: Session) -> Session:
     return session.until(session.deadline.at_least(_LARGE_TIMEOUT_FACTOR * session.timeout_s))
 
 
+def _sampler(session: Session) -> SharedSampler:
+    from logctl.admin.groups.lag.shared_samples import SharedSampler
+
+    return kept(session, "samples of groups", SharedSampler)
+
+
 def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.health.causes.incident_log import IncidentLog
     from logctl.admin.nodes.cluster_view import faulty_topics, partition_counts
     from logctl.admin.topics.service_topics import is_service_state
+    from logctl.tui.data.health_feed import HealthFeed
 
-    report = kept(session, HEALTH.name, lambda: poller("cluster health"))(_with_time_for_groups(session))
+    feed = kept(session, HEALTH.name, lambda: HealthFeed(_sampler(session)))
+    health, evidence = feed.read(_with_time_for_groups(session))
     session.deadline.renew()
-    view, incidents = report.observed.view, kept(session, "incidents", IncidentLog)
+    view, incidents = evidence.view, kept(session, "incidents", IncidentLog)
     _last_seen[_way_to(session)] = view, incidents
-    [health] = report.items
     whole = {**health, "checks": []}
     findings = whole.pop("findings")
     whole |= partition_counts(view)._asdict()
-    whole["incidents"] = incidents.add(report.observed, health["causes"], session.cluster)
+    whole["incidents"] = incidents.add(evidence, health["causes"], session.cluster)
     whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view).items()}
     whole["moves"] = _moves(view)
     if (progress := view.move_progress) and progress.total_bytes:
@@ -186,15 +188,15 @@ def kept(session: Session, name: str, make: Callable[[], Kept]) -> Kept:
     goes on with it, whichever connection it has then."""
     key = name, cluster_id_of(session) or ""
     if key not in _by_cluster:
-        _by_cluster[key] = make()
+        _by_cluster.setdefault(key, make())  # another thread may have been quicker
     found: Kept = _by_cluster[key]
     return found
 
 
 def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
-    view = kept(session, LAG.name, lambda: poller("group lag"))(_with_time_for_groups(session))
-    groups = [{**group, "partitions": _worst_partitions(group["partitions"])} for group in view.items]
-    return ReadItems(sorted(groups, key=lambda group: group["name"]), reasons(view.errors))
+    from logctl.tui.data.lag_feed import LagFeed
+
+    return kept(session, LAG.name, lambda: LagFeed(_sampler(session))).read(_with_time_for_groups(session))
 
 
 def _lag_state(value: ReadItems) -> object:
@@ -206,13 +208,6 @@ def _lag_state(value: ReadItems) -> object:
         (group["name"], group["state"], group["total_lag"], [row["committed"] for row in group["partitions"]])
         for group in value.items
     ]
-
-
-def _worst_partitions(partitions: Sequence[Item]) -> list[Item]:
-    from logctl.admin.groups.lag.verdict import SEVERITY
-
-    worst = nlargest(_PARTITIONS_KEPT, partitions, key=lambda row: (SEVERITY[row["diagnosis"]], row["lag"] or 0))
-    return [{field: row[field] for field in _PARTITION_FIELDS} for row in worst]
 
 
 def _produce_rate(session: Session, visible: Sequence[str]) -> ReadItems:
@@ -252,9 +247,9 @@ def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 TOPICS: Final = PolledSource("topics", 2.0, _topics, state=all_items)
-HEALTH: Final = PolledSource("health", 5.0, _health, diagnose=_diagnose_silence)
+HEALTH: Final = PolledSource("health", 5.0, _health, diagnose=_diagnose_silence, beat_s=5.0)
 """Findings of the health checks; verdict, counts, incidents, faulty topics, moves and byte rates are facts."""
-LAG: Final = PolledSource("lag", 5.0, _lag, state=_lag_state)
+LAG: Final = PolledSource("lag", 5.0, _lag, state=_lag_state, beat_s=HEALTH.beat_s, cpu_factor=15)
 """Groups with their lag and verdict, each with its worst partitions."""
 PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate, state=_produce_state)
 """Records a second by topic; the rates of the cluster and of its leaders are facts."""

@@ -288,6 +288,33 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
     }
 
 
+def worst_partitions(judged: JudgedGroup, count: int) -> list[dict[str, object]]:
+    """Return the main fields of a group's partitions with the worst verdicts, and then with the largest lags."""
+    from logctl.admin.groups.lag.verdict import SEVERITY
+
+    rows = zip(judged.found.partitions, judged.partitions, strict=True)
+    return [
+        {
+            "topic": entry.topic,
+            "partition": entry.partition,
+            "committed": entry.committed,
+            "lag": entry.lag,
+            "client_id": entry.member.client_id if entry.member else None,
+            "verdict": level_of(verdict.word),
+            "diagnosis": verdict.word,
+            "reason": _reason(verdict, (entry,)),
+            "remedy": _remedy(judged.found, entry, verdict),
+            "commit_rate": _rounded(verdict.commit_rate),
+            "produce_rate": _rounded(verdict.produce_rate),
+            "share": partition_figures(entry) if entry.is_shared else None,
+            "progress": verdict.progress,
+        }
+        for entry, verdict in sorted(rows, key=lambda row: (SEVERITY[row[1].word], row[0].lag or 0), reverse=True)[
+            :count
+        ]
+    ]
+
+
 def waits_without_offset_s(judged: JudgedGroup) -> dict[tuple[str, int], float]:
     """Return how long records have at least waited in the partitions in which the group has no offset."""
     rows = zip(judged.found.partitions, judged.partitions, strict=True)

@@ -10,6 +10,7 @@ from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag.alerts import Alerts, worst_first
 from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.lag.sampling import BRIEF_S, sample_for, sample_until_judged
@@ -64,7 +65,8 @@ def lag_poller(
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
         if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(monitor, lags):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
-        shown = _idle_groups(monitor, lags) if shows_expiry else ()
+        memberless = (monitor.judge(lag) for lag in lags.groups if not lag.group.members)
+        shown = idle_groups(memberless) if shows_expiry else ()
         expiries = expiry_reader.read(session.cluster, shown, session.deadline.at_least(session.timeout_s))
         view = _lag_view(session, lags, items_of(lags, monitor, now_ms(), summary, expiries), limits, summary)
         return view._replace(empty=f"no listed group reads {' or '.join(topics)}") if topics else view
@@ -72,11 +74,11 @@ def lag_poller(
     return look
 
 
-def _idle_groups(monitor: LagMonitor, lags: FoundGroups) -> Iterator[GroupLag]:
+def idle_groups(groups: Iterable[JudgedGroup]) -> Iterator[GroupLag]:
     """Yield the groups without members, except those that are seen to commit without joining."""
-    for judged in (monitor.judge(lag) for lag in lags.groups if not lag.group.members):
-        if judged.verdict.word == "stopped" or not judged.verdict.commit_rate:
-            yield judged.found
+    for lag, verdict, *_ in groups:
+        if not lag.group.members and (verdict.word == "stopped" or not verdict.commit_rate):
+            yield lag
 
 
 def _lacks_verdict(monitor: LagMonitor, lags: FoundGroups) -> bool:

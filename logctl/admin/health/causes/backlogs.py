@@ -9,10 +9,9 @@ from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
-from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag.shared_samples import SharedSampler
 from logctl.admin.groups.lag.verdict import LagVerdict
 from logctl.admin.groups.offset_expiry import ExpiryReader, OffsetExpiry
 from logctl.admin.groups.streams_status import is_unready
@@ -58,34 +57,36 @@ class BacklogReader:
     """Samples all groups in each round. `failures`: what the last round could not measure. `positions`: the members
     and offsets of the last round, which stay equal while the groups are idle."""
 
-    def __init__(self) -> None:
-        self._monitor = LagMonitor(GroupSelection())
+    def __init__(self, sampler: SharedSampler) -> None:
+        self._sampler = sampler
         self.failures: Mapping[str, LogctlError] = {}
         self.positions: object = None
         self._expiries = ExpiryReader()
         self._unassigned = UnassignedGroups()
-        self._monitor.read_meanwhile = self._read_ahead
+        sampler.monitor.read_meanwhile = self._read_ahead
         self._retention_ahead: dict[str, RetentionRules] = {}
 
     def read(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = False) -> GroupReadings:
         """Take a sample. `is_watcher`: further samples will follow, so a group that starts is not reported."""
-        groups, self.failures, _ = self._monitor.look(cluster, deadline, of_faults=True)
-        self.positions = [(lag.group, [(row.committed, row.log_end) for row in lag.partitions]) for lag in groups]
+        judged, self.failures = self._sampler.for_health(cluster, deadline)
+        groups = [group.found for group in judged]
         unassigned = list(filter(_is_unassigned, groups))
         if is_watcher:
             unassigned = self._unassigned.lasting(unassigned, time.monotonic())
         if self._unassigned.is_starting or any(lag.group.members and lag.total for lag in groups):
             self.positions = None  # a start or a stall must be timed
+        else:
+            self.positions = [(lag.group, [(row.committed, row.log_end) for row in lag.partitions]) for lag in groups]
         shares = {group.group.name: group for group in groups if group.group.kind == SHARE}
         return GroupReadings(
-            backlogs_of(map(self._monitor.judge, groups)),
+            backlogs_of(judged),
             unassigned,
             {
                 name: topic.for_reader_of({entry.topic for entry in shares[name].partitions})
                 for name, topic in dead_letter_topics(cluster, shares, deadline).items()
             },
             list(shares.values()),
-            self._expiries.read(cluster, (lag for lag in groups if lag.total), deadline),
+            self._expiries.read(cluster, (lag for lag in groups if not lag.group.members and lag.total), deadline),
             frozenset(lag.group.name for lag in groups if all(row.end is not None for row in lag.partitions)),
         )
 
@@ -107,10 +108,6 @@ class BacklogReader:
             topics = {entry.topic for lag in lags for entry in lag.partitions if entry.lag}
             with suppress(LogctlError):
                 self._retention_ahead = read_retention(cluster, topics, deadline.at_most(deadline.left_s / 3))
-
-    def skip(self) -> None:
-        """Note a round in which the cluster did not answer, so that its time does not count as a stall."""
-        self._monitor.skip()
 
 
 def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:

@@ -8,6 +8,7 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.lag.shared_samples import SharedSampler
 from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.health.causes.brokers import down_brokers
@@ -43,8 +44,6 @@ from logctl.local.node_faults import faults_of
 _PATIENCE_S: Final = 10.0
 _LAG_PATIENCE_S: Final = 24.0
 """Reading the past of a large cluster's groups takes up to half of this time."""
-_LAG_REUSE: Final = 25
-"""The lag is reused for this multiple of the CPU time that it took to read."""
 
 
 class CauseMonitor:
@@ -55,12 +54,14 @@ class CauseMonitor:
         checks: Sequence[str] = tuple(CHECKS),
         limits: HealthThresholds | None = None,
         clock: Callable[[], float] = time.time,
+        sampler: SharedSampler | None = None,
     ) -> None:
         self._complete = set(checks) == CHECKS.keys()
         self._limits = limits or HealthThresholds()
         self._clock = clock
         self._meter = GrowthMeter()
-        self._reader = BacklogReader()
+        self._sampler = sampler or SharedSampler()
+        self._reader = BacklogReader(self._sampler)
         self._quotas = QuotaReader()
         self._emergency_limits = EmergencyLimitReader()
         self._onsets = OnsetReader()
@@ -160,13 +161,15 @@ class CauseMonitor:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
         if not self._complete or self._reuse.is_fresh("lag", view.taken_s):
             return
+        if GROUPS not in self._unread and not self._sampler.is_due_for_health:
+            return
         self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
         if silent := down_brokers(view) & view.brokers.keys():
             self._unread[GROUPS] = view.silent[min(silent)]
-            self._reader.skip()
+            self._sampler.skip()
             return
         before_bytes = cluster.client.traffic_bytes
-        with self._reading(GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
+        with self._reading(GROUPS):
             groups = self._reader.read(cluster, deadline, is_watcher=is_watcher)
             if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
                 self._unread[GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
