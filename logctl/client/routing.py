@@ -391,6 +391,11 @@ class Cluster:
         """The result of the last `refresh`."""
         return None if self._learnt is None else self._learnt[1]
 
+    @property
+    def topic_count(self) -> int | None:
+        """The number of topics in the last metadata of all topics."""
+        return None if self._whole is None else len(self._whole[1].topics)
+
     def refresh(
         self,
         deadline: Deadline,
@@ -479,8 +484,9 @@ class Cluster:
     def by_leader(self, partitions: Iterable[tuple[str, int]]) -> dict[int, list[tuple[str, int]]]:
         """Partitions grouped by the broker that leads them; those without a leader under -1."""
         grouped: dict[int, list[tuple[str, int]]] = {}
+        no_leader = Leader(-1, -1)
         for place in partitions:
-            leader = self.leaders.get(place, Leader(-1, -1)).node_id
+            leader = self.leaders.get(place, no_leader).node_id
             grouped.setdefault(leader if leader in self.brokers else -1, []).append(place)
         return grouped
 

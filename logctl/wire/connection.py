@@ -43,6 +43,7 @@ RESPONSE_LIMIT_BYTES: Final = 128 << 20
 """No response of a Kafka broker is larger; a larger length is another protocol."""
 
 PRODUCE: Final = 0
+LIST_OFFSETS: Final = 2
 METADATA: Final = 3
 _CORRELATION_ID_BYTES: Final = 4
 
@@ -169,7 +170,7 @@ class ClientConversation:
         self._room = FrameRoom(limit_bytes, peer)
         self._last_id = 0
         self.api_versions_version = API[API_VERSIONS].versions.highest
-        self._last_metadata: dict[bool, tuple[int, bytes, Any]] = {}
+        self._last_decoded: dict[tuple[int, bool], tuple[int, bytes, Any]] = {}
         """Version, frame and response, by whether all topics were asked for. Polled metadata seldom changes."""
 
     def negotiate(self) -> list[Any]:
@@ -231,14 +232,15 @@ class ClientConversation:
         return CorrelatedResponse(version, request, response, context)
 
     def _decoded(self, frame: memoryview, request: Message, version: int) -> Any:
-        """The response in a frame. Metadata that is the same as last time is the same object. The metadata of all
-        topics is kept apart, so that a request for a few topics does not displace it."""
-        if request.api_key != METADATA:
+        """The response in a frame. Metadata or offsets that are the same as last time are the same object: last stable
+        offsets mostly equal the ends. The metadata of all topics is kept apart, so that a request for a few topics does
+        not displace it."""
+        if request.api_key not in (METADATA, LIST_OFFSETS):
             return decode_response(frame, request.api_key, version)
-        body, is_whole = bytes(frame[_CORRELATION_ID_BYTES:]), getattr(request, "topics", ()) is None
-        if self._last_metadata.get(is_whole, ())[:2] != (version, body):
-            self._last_metadata[is_whole] = version, body, decode_response(frame, METADATA, version)
-        return self._last_metadata[is_whole][2]
+        body, kind = bytes(frame[_CORRELATION_ID_BYTES:]), (request.api_key, getattr(request, "topics", ()) is None)
+        if self._last_decoded.get(kind, ())[:2] != (version, body):
+            self._last_decoded[kind] = version, body, decode_response(frame, request.api_key, version)
+        return self._last_decoded[kind][2]
 
     def _learn_versions(self, response: ApiVersionsResponse, asked_in: int) -> None:
         """Keep what is offered, or choose an older version for the next `negotiate()`."""

@@ -80,9 +80,15 @@ class TopicLookups:
         self.partitions = [(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions]
 
     def topics(self, names: Iterable[str]) -> None:
-        unknown = sorted(set(names) - self._names)
-        if unknown:
-            self._take(self._cluster.lookup(self._deadline, unknown))
+        """Ask for these topics. For most topics of a cluster, the metadata of all is cheaper: the client keeps it
+        decoded, with the requests that were derived from it."""
+        unknown, count = set(names) - self._names, self._cluster.topic_count
+        if count and len(unknown) > count / 2:
+            self._names.update(
+                topic.name for topic in self._cluster.lookup(self._deadline, None).topics if not topic.error_code
+            )
+        if unknown := unknown - self._names:
+            self._take(self._cluster.lookup(self._deadline, sorted(unknown)))
 
     def ids(self, ids: Iterable[bytes]) -> None:
         self._take(self._cluster.refresh(self._deadline, (), sorted(ids)))

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable
 from contextlib import suppress
+from operator import attrgetter, itemgetter
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups
@@ -37,7 +38,7 @@ def with_whole_topics(
     """Return the answer of `lag_of_groups` with the other partitions of each group's topics, or of `topics` only.
     Leaders are asked only about partitions that a group lacks."""
     lags = _with_topologies(cluster, measured.groups, deadline)
-    counts = Counter(topic for topic, _ in cluster.leaders)
+    counts = Counter(map(itemgetter(0), cluster.leaders))
     lacking = [_incomplete_topics(lag, counts, topics) for lag in lags]
     names = sorted({topic for of_group in lacking for topic in of_group})
     if names:
@@ -116,7 +117,7 @@ def _with_topologies(cluster: Cluster, lags: list[GroupLag], deadline: Deadline)
 
 
 def _incomplete_topics(lag: GroupLag, counts: Counter[str], topics: Collection[str] | None) -> list[str]:
-    listed = Counter(entry.topic for entry in lag.partitions)
+    listed = Counter(map(attrgetter("topic"), lag.partitions))
     names = [*(topic for topic in listed if listed[topic] < counts[topic]), *(input_topics(lag.group) - listed.keys())]
     return [topic for topic in names if topics is None or topic in topics]
 

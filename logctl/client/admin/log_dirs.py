@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import chain
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.refusals import classified_refusal
@@ -56,7 +57,7 @@ class BrokerLogDir(NamedTuple):
     @property
     def size_bytes(self) -> int:
         """The total size of the directory's replicas, without their indexes."""
-        return sum(replica.size_bytes for replica in self.replicas)
+        return sum(map(attrgetter("size_bytes"), self.replicas))
 
     @property
     def replica_count(self) -> int:

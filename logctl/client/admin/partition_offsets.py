@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from logctl.wire.messages.list_offsets import ListOffsetsRequest, ListOffsetsResponse
 
 _UNKNOWN: Final = -1
+_ONE_UNKNOWN: Final = array("q", [_UNKNOWN])
 _REMOTE_TIMEOUT_MS: Final = 30_000
 """A field of the request, for searches in remote storage. The edges need no search."""
 _KEPT_AS: Final = "requests for edges"
@@ -60,10 +61,11 @@ class OffsetsByPartition:
 
     def keep(self, topic: str, offsets: Mapping[int, int]) -> None:
         """Store the offsets of a topic, given by partition."""
-        held = self._by_topic.setdefault(topic, array("q"))
-        missing = max(offsets) + 1 - len(held)
-        if missing > 0:
-            held += array("q", [_UNKNOWN]) * missing
+        held, size = self._by_topic.get(topic), max(offsets) + 1
+        if held is None:
+            held = self._by_topic[topic] = _ONE_UNKNOWN * size
+        elif size > len(held):
+            held += _ONE_UNKNOWN * (size - len(held))
         for partition, offset in offsets.items():
             held[partition] = offset
 
