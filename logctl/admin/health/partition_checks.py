@@ -91,12 +91,14 @@ def _adding(view: ClusterView, topic: str, partition: Partition) -> tuple[int, .
 def _by_topic(
     view: ClusterView, ill: Callable[[str, Partition], bool], severity: FindingSeverity, sentence: str, hint: str
 ) -> Iterator[HealthFinding]:
-    for name, topic in sorted(view.topics.items()):
-        short = [entry for entry in topic.partitions if entry.leader is None or len(entry.isr) < len(entry.replicas)]
-        found = [entry.number for entry in short if ill(name, entry)]
-        if found:
-            summary = f"{len(found)} of {counted(len(topic.partitions), 'partition')} {sentence}: {first_ten(found)}"
-            yield finding_of(severity, f"topic {name}", summary, hint, len(found))
+    found: dict[str, list[int]] = {}
+    for name, topic in view.topics.items():
+        for entry in topic.partitions:
+            if (entry.leader is None or len(entry.isr) < len(entry.replicas)) and ill(name, entry):
+                found.setdefault(name, []).append(entry.number)
+    for name, numbers in sorted(found.items()):
+        share = f"{len(numbers)} of {counted(len(view.topics[name].partitions), 'partition')}"
+        yield finding_of(severity, f"topic {name}", f"{share} {sentence}: {first_ten(numbers)}", hint, len(numbers))
 
 
 def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

@@ -6,9 +6,11 @@ from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from operator import itemgetter
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.client.positions import TopicPartition
+
+_TIME: Final = itemgetter(0)
 
 
 class LoggedCommit(NamedTuple):
@@ -43,7 +45,7 @@ class GroupLog(NamedTuple):
         Compaction removes the oldest commits of a partition first. So no commit is missing after a commit that is left.
         """
         before, after = self.commits_around(place, at_ms)
-        if self.is_deleted(place, at_ms):
+        if self.deletions_ms and self.is_deleted(place, at_ms):
             return None
         spans = self.read_spans or self.spans
         if before and covers(spans, before.at_ms, at_ms):
@@ -55,7 +57,7 @@ class GroupLog(NamedTuple):
     def commits_around(self, place: TopicPartition, at_ms: int) -> tuple[LoggedCommit | None, LoggedCommit | None]:
         """Return the last commit that was read up to a time, and the first commit after that time."""
         commits = self.commits.get(place, ())
-        index = bisect_right(commits, at_ms, key=itemgetter(0))
+        index = bisect_right(commits, at_ms, key=_TIME)
         return commits[index - 1] if index else None, commits[index] if index < len(commits) else None
 
     def is_deleted(self, place: TopicPartition, at_ms: int) -> bool:
@@ -68,5 +70,5 @@ class GroupLog(NamedTuple):
 
 def covers(spans: Sequence[tuple[int, int]], from_ms: int, until_ms: int) -> bool:
     """Return whether one of the sorted spans includes both times."""
-    index = bisect_right(spans, from_ms, key=itemgetter(0))
+    index = bisect_right(spans, from_ms, key=_TIME)
     return index > 0 and until_ms <= spans[index - 1][1]

@@ -242,12 +242,15 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
     """Return a group as it is listed; with `summary`, without its partitions."""
     lag, verdict = judged.found, judged.verdict
     rows = list(zip(lag.partitions, judged.partitions, strict=True))
-    ages = [age for entry, _ in rows if (age := _time_lag_ms(entry, now_ms)) is not None]
-    age_ms = max(ages, default=0 if lag.total == 0 else None) if _all_ages(lag.partitions) else None
+    total, unread = lag.total, [entry for entry in lag.partitions if entry.lag != 0]
+    unknown = [entry for entry in unread if entry.lag is None]
+    ages = [max(0, now_ms - entry.oldest_ms) for entry in unread if entry.oldest_ms is not None]
+    has_all_ages = all(entry.oldest_ms is not None or not entry.lag for entry in unread)
+    age_ms = max(ages, default=0 if total == 0 else None) if has_all_ages else None
     waited_ms = round(max(waits_without_offset_s(judged).values(), default=0) * 1000)
     is_wait_longer = waited_ms > max(ages, default=0)
     of_worst = (entry for entry, row in rows if (row.word, row.progress) == (verdict.word, verdict.progress))
-    unmeasured = [entry for entry in lag.partitions if entry.is_unmeasured]
+    unmeasured = [entry for entry in unknown if entry.is_unmeasured]
     reason, remedy = _reason(verdict, lag.partitions), _remedy(lag, next(of_worst, None), verdict)
     if judged.quota:
         reason += f"; the group is held back by the quota {judged.quota}"
@@ -256,11 +259,11 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
         "name": lag.group.name,
         "type": lag.group.kind,
         "state": lag.group.state,
-        "total_lag": lag.total,
+        "total_lag": total,
         "total_lag_is_minimum": bool(unmeasured),
-        "total_uncommitted_lag": None if lag.total is None else lag.total + lag.held_back,
+        "total_uncommitted_lag": None if total is None else total + lag.held_back,
         "time_lag_ms": waited_ms if is_wait_longer else age_ms,
-        "time_lag_is_estimate": is_wait_longer or _is_oldest_estimated(lag.partitions),
+        "time_lag_is_estimate": is_wait_longer or (has_all_ages and _is_oldest_estimated(lag.partitions)),
         "time_lag_is_minimum": bool(unmeasured) or any(entry.share.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
@@ -272,11 +275,10 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
         "blocked_ms": None if verdict.blocked_s is None else round(verdict.blocked_s * 1000),
         "member_count": len(lag.group.members),
         "partition_count": len(rows),
-        "unknown_count": sum(entry.lag is None for entry, _ in rows),
+        "unknown_count": len(unknown),
         "never_committed_count": sum(entry.committed is None for entry in unmeasured),
         "awaits_first_commit": any(
-            entry.committed is None and (row.is_pending or row.word == "stalled" or row.still_s > 0)
-            for entry, row in rows
+            row.is_pending or row.word == "stalled" or row.still_s > 0 for entry, row in rows if entry.committed is None
         ),
         "lost_records": sum(entry.lost for entry in lag.partitions),
         "quota": str(judged.quota) if judged.quota else None,
@@ -337,18 +339,13 @@ def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) ->
     return remedy_of(verdict.word, group.group.name, entry.topic, entry.partition, entry.is_shared)
 
 
-def _all_ages(partitions: tuple[PartitionLag, ...]) -> bool:
-    """Return whether every lagging partition has a known time lag."""
-    return all(not entry.lag or entry.oldest_ms is not None for entry in partitions)
-
-
 def _is_oldest_estimated(partitions: tuple[PartitionLag, ...]) -> bool:
     aged = [(entry.oldest_ms, entry.is_age_estimated) for entry in partitions if entry.oldest_ms is not None]
-    return bool(aged) and min(aged)[1] and _all_ages(partitions)
+    return bool(aged) and min(aged)[1]
 
 
 def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartition:
-    member = entry.member
+    member, lag = entry.member, entry.lag
     committed = entry.committed is not None
     return {
         "topic": entry.topic,
@@ -359,8 +356,8 @@ def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int)
         "start": entry.start,
         "end": entry.end,
         "log_end": entry.log_end,
-        "lag": entry.lag,
-        "uncommitted_lag": None if entry.lag is None else entry.lag + entry.held_back,
+        "lag": lag,
+        "uncommitted_lag": None if lag is None else lag + entry.held_back,
         "waits_for": str(entry.waits_for) if entry.waits_for else None,
         "time_lag_ms": _time_lag_ms(entry, now_ms),
         "time_lag_is_estimate": entry.is_age_estimated,
@@ -402,7 +399,7 @@ def _speed(verdict: LagVerdict) -> _Speed:
 
 
 def _rounded(rate: float | None) -> float | None:
-    return None if rate is None else round(rate, 3)
+    return rate and round(rate, 3)
 
 
 def _headline(item: Mapping[str, Any]) -> str:

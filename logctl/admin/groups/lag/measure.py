@@ -145,7 +145,7 @@ class GroupLag(NamedTuple):
     @property
     def total(self) -> int | None:
         """Return the sum of the known lags, 0 if there is nothing to read, or None if no lag is known."""
-        known = [lag for lag in (entry.lag for entry in self.partitions) if lag is not None]
+        known = [lag for entry in self.partitions if (lag := entry.lag) is not None]
         if known or self.group.name == PLAYBOOK_LOCK_GROUP:
             return sum(known)
         return 0 if self.partitions and not any(entry.is_unmeasured for entry in self.partitions) else None

@@ -113,28 +113,42 @@ def _earlier_lags(lag: GroupLag, past: GroupPast) -> Iterator[tuple[int, GroupLa
     joined_ms = log.changes[-1].at_ms if log.changes else 0
     is_started = any(entry.committed is not None for entry in lag.partitions)
     known: set[TopicPartition] = set()
+    committed = [(entry[:2], entry.committed) for entry in lag.partitions if entry.committed is not None]
+    no_ends = [UNKNOWN] * len(past.times_ms)
+    ends_by_place = [past.ends.get(place, no_ends) for place in places]
+    earlier, earlier_state = lag, None
     for number, (at_ms, member_ids) in enumerate(zip(past.times_ms, _member_ids(lag, past), strict=True)):
-        offsets = {
-            place: log.committed_at(place, at_ms, entry.committed)
-            for place, entry in zip(places, lag.partitions, strict=True)
-            if entry.committed is not None
-        }
+        offsets = {place: log.committed_at(place, at_ms, present) for place, present in committed}
         unknown = {place for place, offset in offsets.items() if offset is None}
         if at_ms >= past.now_ms or unknown & known or (at_ms < whole_since_ms and (unknown or not offsets)):
             continue
         known |= offsets.keys() - unknown
-        members, stand_in = _members(lag, member_ids)
-        rows = []
-        for place, entry in zip(places, lag.partitions, strict=True):
-            owner = members.get(entry.member.member_id, stand_in) if entry.member else stand_in
-            if entry.committed is not None and not entry.member:
-                owner = owner or next(iter(members.values()), None)  # a member may since have dropped the topic
-            if entry.committed is None and at_ms < joined_ms + _JOIN_MS and (is_started or at_ms >= joined_ms):
-                owner = None
-            end = past.ends[place][number] if place in past.ends else UNKNOWN
-            rows.append(_earlier_row(entry, offsets.get(place), end, owner))
-        group = lag.group._replace(state="Stable" if members else "Empty", members=tuple(members.values()))
-        yield at_ms, GroupLag(group, tuple(rows))
+        is_joining = at_ms < joined_ms + _JOIN_MS and (is_started or at_ms >= joined_ms)
+        state = offsets, [ends[number] for ends in ends_by_place], member_ids, is_joining
+        if state != earlier_state:
+            earlier, earlier_state = _earlier_lag(lag, *state), state
+        yield at_ms, earlier
+
+
+def _earlier_lag(
+    lag: GroupLag,
+    offsets: Mapping[TopicPartition, int | None],
+    ends: Sequence[int],
+    member_ids: frozenset[str],
+    is_joining: bool,
+) -> GroupLag:
+    """Return the group with these offsets and members. `is_joining`: no member owns a partition without a commit."""
+    members, stand_in = _members(lag, member_ids)
+    rows = []
+    for entry, end in zip(lag.partitions, ends, strict=True):
+        owner = members.get(entry.member.member_id, stand_in) if entry.member else stand_in
+        if entry.committed is not None and not entry.member:
+            owner = owner or next(iter(members.values()), None)  # a member may since have dropped the topic
+        if entry.committed is None and is_joining:
+            owner = None
+        rows.append(_earlier_row(entry, offsets.get(entry[:2]), end, owner))
+    group = lag.group._replace(state="Stable" if members else "Empty", members=tuple(members.values()))
+    return GroupLag(group, tuple(rows))
 
 
 def _until_sample(log: GroupLog, lag: GroupLag) -> GroupLog:

@@ -60,7 +60,10 @@ def thin(samples: list[_Sample], span_s: float) -> None:
 
 def latest_until(samples: Sequence[_Sample], at_s: float) -> _Sample:
     """Return the latest sample up to that time, or else the first sample."""
-    return next((sample for sample in reversed(samples) if sample.at_s <= at_s), samples[0])
+    for sample in reversed(samples):
+        if sample.at_s <= at_s:
+            return sample
+    return samples[0]
 
 
 def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> SlowWord | None:

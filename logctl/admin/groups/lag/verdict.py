@@ -72,7 +72,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     judged, lags = list(partitions), list(lags)
     if not judged:  # the coordinator leaves out the other topics without an error
         return LagVerdict(None, "the group has no committed offset in a topic that this user may describe")
-    worst = max((verdict.word for _, verdict in judged), key=lambda word: SEVERITY[word])
+    worst = max([verdict.word for _, verdict in judged], key=SEVERITY.__getitem__)
     of_worst = [(name, verdict) for name, verdict in judged if verdict.word == worst]
     name, worst_verdict = max(of_worst, key=lambda pair: (pair[1].is_pending, pair[1].progress is not None))
     alike, progress = len(of_worst), worst_verdict.progress
@@ -95,8 +95,8 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     return LagVerdict(
         worst,
         reason,
-        _summed(verdict.commit_rate for _, verdict in judged),
-        _summed(verdict.produce_rate for _, verdict in judged),
+        _summed([verdict.commit_rate for _, verdict in judged]),
+        _summed([verdict.produce_rate for _, verdict in judged]),
         max(estimates, default=None) if has_estimate else None,
         never,
         blocked_s=max((verdict.blocked_s for _, verdict in judged if verdict.blocked_s is not None), default=None),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Any, Final, Literal
 
 from logctl.admin.listings import shell_words
@@ -74,6 +75,7 @@ def state_of(item: Mapping[str, Any]) -> str | None:
     return item.get("progress") or word if word in ("ok", None) else word
 
 
+@lru_cache(maxsize=8192)
 def remedy_of(word: Word | None, group: str, topic: str, partition: int, is_shared: bool = False) -> str | None:
     """Return what to do about a partition with this verdict, with the command if there is one."""
     advice, command = (_SHARE_REMEDIES if is_shared else _REMEDIES).get(word, (None, ""))
