@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.connection.link import Address
@@ -250,6 +250,7 @@ def _classic_subscription(member: Member) -> Iterable[str]:
     return ()
 
 
+@lru_cache(maxsize=4096)
 def _read_assignment(data: bytes) -> Assignment | None:
     """Decode an assignment of the consumer protocol, which begins with its version. Returns None for other data."""
     from logctl.wire.stored.consumer_protocol_assignment import ConsumerProtocolAssignment

@@ -54,16 +54,16 @@ _PATIENCE_S: Final = 5.0
 class OffsetsByPartition:
     """One offset for each of many partitions; None where it is not known."""
 
-    __slots__ = ("_by_topic",)
+    __slots__ = ("by_topic",)
 
     def __init__(self) -> None:
-        self._by_topic: dict[str, array[int]] = {}
+        self.by_topic: dict[str, array[int]] = {}
 
     def keep(self, topic: str, offsets: Mapping[int, int]) -> None:
         """Store the offsets of a topic, given by partition."""
-        held, size = self._by_topic.get(topic), max(offsets) + 1
+        held, size = self.by_topic.get(topic), max(offsets) + 1
         if held is None:
-            held = self._by_topic[topic] = _ONE_UNKNOWN * size
+            held = self.by_topic[topic] = _ONE_UNKNOWN * size
         elif size > len(held):
             held += _ONE_UNKNOWN * (size - len(held))
         for partition, offset in offsets.items():
@@ -71,22 +71,22 @@ class OffsetsByPartition:
 
     def limit_to(self, limits: OffsetsByPartition) -> None:
         """Lower each offset to its limit, where that is known."""
-        for topic, held in self._by_topic.items():
-            if held != (ends := limits._by_topic.get(topic, held)):
+        for topic, held in self.by_topic.items():
+            if held != (ends := limits.by_topic.get(topic, held)):
                 for partition, (offset, end) in enumerate(zip(held, ends, strict=False)):
                     if _UNKNOWN < end < offset:
                         held[partition] = end
 
     def at(self, topic: str, partition: int) -> int | None:
         try:
-            offset = self._by_topic[topic][partition]
+            offset = self.by_topic[topic][partition]
         except LookupError:
             return None
         return None if offset == _UNKNOWN else offset
 
     def of(self, topic: str) -> list[int | None]:
         """Return a topic's offsets in partition order, up to the last partition whose offset is known."""
-        offsets: list[int | None] = list(self._by_topic.get(topic, ()))
+        offsets: list[int | None] = list(self.by_topic.get(topic, ()))
         return [None if offset == _UNKNOWN else offset for offset in offsets] if _UNKNOWN in offsets else offsets
 
 
@@ -100,6 +100,16 @@ class Edges(NamedTuple):
 
     def at(self, topic: str, partition: int) -> tuple[int | None, int | None, int | None]:
         """Return the three offsets of a partition."""
+        try:
+            offsets = (
+                self.first.by_topic[topic][partition],
+                self.stable.by_topic[topic][partition],
+                self.end.by_topic[topic][partition],
+            )
+            if _UNKNOWN not in offsets:
+                return offsets
+        except LookupError:
+            pass
         return self.first.at(topic, partition), self.stable.at(topic, partition), self.end.at(topic, partition)
 
 

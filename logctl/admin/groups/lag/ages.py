@@ -149,14 +149,12 @@ class TimeLagReader:
         for one in lagging:
             row = one.row
             if record := fetched.get(one.at):
-                row = row._replace(
-                    oldest_ms=record.timestamp_ms, oldest_offset=record.offset, record_bytes=record.record_bytes
-                )
+                row = row.with_oldest(record.timestamp_ms, record.offset, record.record_bytes)
             elif one.at in empty:
                 row = row._replace(read_all=row.share.front_until is None)
             elif not (one.at in self._records.asked and row.may_be_markers):  # a marker's age would raise alerts
                 record_bytes = sizes.get(row.topic) or self._markers.record_bytes.get(row.topic, 0)
-                row = row._replace(oldest_ms=one.estimate_ms, record_bytes=record_bytes)
+                row = row.with_oldest(one.estimate_ms, row.oldest_offset, record_bytes)
             rows[one.index] = row
         return lag._replace(partitions=tuple(rows))
 

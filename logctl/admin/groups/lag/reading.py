@@ -179,9 +179,8 @@ def _wanted(
     for topics in positions.values():
         for topic, entries in topics.items():
             wanted.setdefault(topic, set()).update([entry.partition for entry in entries])
-    for places in readers.values():
-        for topic, number in places:
-            wanted.setdefault(topic, set()).add(number)
+    for topic, number in set().union(*readers.values()):
+        wanted.setdefault(topic, set()).add(number)
     return wanted
 
 
@@ -245,7 +244,12 @@ def _without_purged(lag: GroupLag, topics: StoredOffsets) -> GroupLag:
 
 def with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
     """Return the lags with the open transactions that hold records back."""
-    places = {(entry.topic, entry.partition) for group in lags for entry in group.partitions if entry.held_back}
+    places = {
+        (entry.topic, entry.partition)
+        for group in lags
+        for entry in group.partitions
+        if entry.end != entry.log_end and entry.held_back
+    }
     if not places:
         return lags
     from logctl.admin.transactions.open import oldest_open

@@ -93,11 +93,11 @@ class GroupRules:
 
     def verdicts(self) -> list[LagVerdict]:
         """Return the verdicts in the order of the partitions."""
-        verdicts = []
+        verdicts, is_suspected = [], self._history.rebalances.is_suspected
         for index, entry in enumerate(self._rows):
             pace = self._paces.by_index.get(index)
             verdict = self._verdict(index, entry, pace)
-            if self._history.rebalances.is_suspected and verdict.word == "ok" and entry.lag:
+            if is_suspected and verdict.word == "ok" and entry.lag:
                 verdict = _OFTEN_REBALANCED
             if pace:
                 verdict = self._with_rates(verdict, index, entry, pace)

@@ -60,7 +60,7 @@ class UnreadRecords:
 
     def unknown(self, positions: Iterable[Position]) -> list[Position]:
         """Return the distinct positions that have no result."""
-        return [at for at in dict.fromkeys(positions) if at not in self]
+        return [at for at in dict.fromkeys(positions) if at not in self.fetched and at not in self.empty_until]
 
     def begin(self, ends: Mapping[Position, int], topics: Container[str], limit: int | None) -> None:
         """Begin a sample with at most `limit` fetches. `ends`: the last stable offset behind each position. Results at

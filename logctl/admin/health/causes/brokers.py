@@ -48,7 +48,7 @@ class _Damage(NamedTuple):
 
 def down_brokers(view: ClusterView) -> set[int]:
     """The brokers that are fenced, hold replicas without being listed, or are listed and do not answer."""
-    holding = {broker for topic in view.topics.values() for entry in topic.partitions for broker in entry.replicas}
+    holding = set[int]().union(*{entry.replicas for topic in view.topics.values() for entry in topic.partitions})
     silent = {broker for broker, error in view.silent.items() if unanswered(error)}
     return ((holding | view.fenced) - view.brokers.keys() - {-1}) | silent
 

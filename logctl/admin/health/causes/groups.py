@@ -50,6 +50,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
     by_kind: dict[str, list[Cause]] = {}
     for found in (*setup_causes(evidence), *_given_up(evidence)):
         by_kind.setdefault(found["kind"], []).append(found)
+    advisers = hooks(lambda plugin: plugin.group_advice, GroupAdvice) if evidence.backlogs else []
     for whole in sorted(evidence.backlogs, key=_affected_records, reverse=True):
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
@@ -66,7 +67,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         expiring = expiring_offsets(evidence, backlog)
         for found in filter(None, (standing, losing, expiring, _redelivering(backlog), _unsubscribed(whole))):
             found["extent_text"] = found["extent_text"] or _lag_text(backlog)
-            for advice in hooks(lambda plugin: plugin.group_advice, GroupAdvice):
+            for advice in advisers:
                 advice.amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
     lost = {f"group {backlog.group}": _lost_records(backlog) for backlog in evidence.backlogs}
