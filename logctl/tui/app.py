@@ -149,7 +149,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         """Ages count up, and a reading becomes overdue, without a new reading."""
         if not (self.is_headless or os.isatty(0)):
             signal.raise_signal(signal.SIGTERM)  # without SIGHUP, Textual would read the closed terminal in a loop
-        if self.view.framed:
+        if self.view.framed or not any(map(self.store.is_stale, self.view.sources())):
             self._refresh_header()
         else:
             self.refresh_soon()

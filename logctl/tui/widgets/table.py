@@ -50,6 +50,7 @@ from logctl.tui.widgets.name_tree import TreeRow, tree_rows
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, wrapped
 
 _MARK: Final = "*"
+_LINES_KEPT: Final = 256
 _NOTICE_S: Final = 4.0
 """The time that an operator needs to notice that the cursor is on another item."""
 
@@ -450,7 +451,7 @@ class ItemTable(ScrollView, can_focus=True):
 
     def _line(self, index: int) -> PaintedLine | None:
         if index not in self._next:
-            if len(self._next) > 4 * self.lines:
+            if len(self._next) > _LINES_KEPT:
                 self._next.clear()
             self._next[index] = self._made_line(index)
         return self._next[index]
@@ -527,10 +528,10 @@ class ItemTable(ScrollView, can_focus=True):
         if line is None:
             self._painted.pop(index, None)
             return Strip.blank(width, self._styles[""])
-        if len(self._painted) > 4 * self.lines:
+        if len(self._painted) > _LINES_KEPT:
             self._painted.clear()
         self._painted[index] = line
-        if len(self._strips) > 4 * self.lines:
+        if len(self._strips) > _LINES_KEPT:
             self._strips.clear()
         if line not in self._strips or self._strips[line].cell_length != width:
             self._strips[line] = self._row_strip(line)
