@@ -26,6 +26,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.common.errors import OperationFailed, Unsupported
@@ -237,9 +238,11 @@ class ClientConversation:
         not displace it."""
         if request.api_key not in (METADATA, LIST_OFFSETS):
             return decode_response(frame, request.api_key, version)
-        body, kind = bytes(frame[_CORRELATION_ID_BYTES:]), (request.api_key, getattr(request, "topics", ()) is None)
+        body, is_whole = bytes(frame[_CORRELATION_ID_BYTES:]), getattr(request, "topics", ()) is None
+        kind = request.api_key, is_whole
         if self._last_decoded.get(kind, ())[:2] != (version, body):
-            self._last_decoded[kind] = version, body, decode_response(frame, request.api_key, version)
+            response = _whole_metadata(body, version) if is_whole else decode_response(frame, request.api_key, version)
+            self._last_decoded[kind] = version, body, response
         return self._last_decoded[kind][2]
 
     def _learn_versions(self, response: ApiVersionsResponse, asked_in: int) -> None:
@@ -254,6 +257,12 @@ class ClientConversation:
         else:
             self.versions = offered
             self.negotiated = True
+
+
+@lru_cache(maxsize=1)
+def _whole_metadata(body: bytes, version: int) -> Any:
+    """Decode the metadata of all topics once for all connections of the process: it can take tens of megabytes."""
+    return decode_response(memoryview(bytes(_CORRELATION_ID_BYTES) + body), METADATA, version)
 
 
 def expects_response(request: Message) -> bool:
