@@ -68,6 +68,8 @@ TITLES = ["program", "topics", "first text ms", "first row ms", KEYS_TITLE, "CPU
 LOGCTL = str(Path(sys.executable).parent / "logctl")
 TICKS = os.sysconf("SC_CLK_TCK")
 ESCAPES = re.compile(rb"\x1b(\[[0-9;?$>]*[a-zA-Z~]|\][^\x07\x1b]*(\x07|\x1b\\)|[=>()][A-Z0-9]?)")
+CURSOR_BAR = re.compile(rb"\x1b\[([3-9]|\d\d);\d+H(?:\x1b\[[\d;]*m[^\x1b]{0,4})*?\x1b\[1;7[;m]")
+"""Bold and reversed text at the beginning of a line below the tabs."""
 SYNCHRONISED_OUTPUT = b"\x1b[?2026$p"
 EVERY_SECOND = """
 import sys
@@ -105,6 +107,8 @@ class Terminal:
             os.execvp(command[0], list(command))
         fcntl.ioctl(self._file, termios.TIOCSWINSZ, struct.pack("HHHH", 40, columns, 0, 0))
         self.seen = 0
+        self.bar_line = 0
+        """The line of the screen on which a table's cursor was last painted."""
 
     def read(self, timeout_s: float) -> bytes:
         """What is written next, without escape sequences; empty when time is up."""
@@ -112,6 +116,7 @@ class Terminal:
             return b""
         data = os.read(self._file, 1 << 16)
         self.seen += len(data)
+        self.bar_line = int([self.bar_line, *CURSOR_BAR.findall(data)][-1])
         if SYNCHRONISED_OUTPUT in data:
             os.write(self._file, b"\x1b[?2026;2$y")
         return ESCAPES.sub(b"", data) or b" "
