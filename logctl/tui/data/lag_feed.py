@@ -34,7 +34,7 @@ class LagFeed:
         """Return the groups in the order of their names."""
         cluster, deadline = session.cluster, session.deadline
         self._broker_wait.connect(cluster, deadline)
-        groups, failures = self._sampler.for_listing(cluster, deadline, batch_jobs(cluster, now_ms()))
+        groups, failures = self._sampler.for_listing(cluster, deadline, batch_jobs(cluster, now_ms()), session.watched)
         expiries = self._expiries.read(cluster, idle_groups(groups), deadline.at_least(session.timeout_s))
         self._rows = {judged.found.group.name: self._row(judged, expiries) for judged in groups}
         errors = {name: error.message for name, error in failures.items()}

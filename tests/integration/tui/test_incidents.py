@@ -116,7 +116,7 @@ def test_two_keys_lead_to_the_record_that_a_group_reads_next(node):
 def test_the_lag_of_a_group_keeps_the_committed_offset_at_80_columns(node):
     with dashboard(node.address, "lag", "billing", size=SMALL) as dash:
         dash.wait_for("orders:1")
-        dash.wait_for("stopped")  # a watcher needs its second sample for this verdict
+        dash.wait_until(lambda: dash.rows()[0]["VERDICT"] != "-", "the verdict of the second sample")
         assert dash.rows()[0].items() >= {"COMMITTED": "17", "VERDICT": "stopped"}.items()
         dash.press("j", "m")
         dash.wait_for("order 0-1199")

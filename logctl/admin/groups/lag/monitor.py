@@ -114,11 +114,11 @@ class LagMonitor:
         """Return the verdicts on a group of the latest sample."""
         return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))
 
-    def as_watched(self, judged: JudgedGroup, batch_jobs: Collection[str]) -> JudgedGroup:
-        """Return a result of `judge` as it would be with `is_watcher` and these `batch_jobs`. Both concern only groups
+    def rejudge(self, judged: JudgedGroup, batch_jobs: Collection[str], is_watcher: bool) -> JudgedGroup:
+        """Return a result of `judge` as it would be with these `batch_jobs` and `is_watcher`. Both concern only groups
         without members."""
         lag = judged.found
         is_job = lag.group.name in batch_jobs
         if lag.group.members or (not is_job and all(verdict.is_confirmed for verdict in judged.partitions)):
             return judged
-        return self._model.judge(lag, is_job, is_watcher=True)
+        return self._model.judge(lag, is_job, is_watcher)

@@ -60,15 +60,18 @@ class SharedSampler:
                 raise _too_slow()
             return sample
 
-    def for_listing(self, cluster: Cluster, deadline: Deadline, batch_jobs: Collection[str]) -> JudgedSample:
-        """Return a new sample, with the verdicts of `group lag --watch`. `batch_jobs`: as in `LagMonitor`."""
+    def for_listing(
+        self, cluster: Cluster, deadline: Deadline, batch_jobs: Collection[str], is_watcher: bool
+    ) -> JudgedSample:
+        """Return a new sample, with the verdicts of `group lag`. The options are those of `LagMonitor`."""
         with self._turn(deadline) as has_turn:
             if not has_turn:
                 raise _too_slow()
             recent = self._latest if self._is_new_to_listing and self._is_recent else None
             sample = recent or self._take(cluster, deadline, of_faults=False)
             self._is_new_to_listing = False
-            return sample._replace(groups=[self.monitor.as_watched(judged, batch_jobs) for judged in sample.groups])
+            groups = [self.monitor.rejudge(judged, batch_jobs, is_watcher) for judged in sample.groups]
+            return sample._replace(groups=groups)
 
     def skip(self) -> None:
         """Note that health leaves out a round because a broker is silent, unless the listing goes on sampling."""
