@@ -4,25 +4,19 @@ from __future__ import annotations
 
 import gc
 import sys
-from contextlib import suppress
 from typing import Final
+
+from logctl.common.allocation import use_one_arena
 
 _COLLECT_AFTER_OBJECTS: Final = 500_000
 """Most objects of a reading have no cycles; the default threshold would scan them many times."""
 _COLLECT_AT_GROWTH: Final = 1.1
-_M_MMAP_THRESHOLD: Final = -3
-_M_ARENA_MAX: Final = -8
 
 
 def tune_allocation() -> None:
-    """Set up the collector, and glibc, which would keep a freed scrape in the arena of each thread."""
+    """Set up the collector and the allocator."""
     gc.set_threshold(_COLLECT_AFTER_OBJECTS)
-    with suppress(ImportError, OSError, AttributeError):  # another C library
-        import ctypes
-
-        mallopt = ctypes.CDLL(None).mallopt
-        mallopt(_M_ARENA_MAX, 1)
-        mallopt(_M_MMAP_THRESHOLD, 4 << 20)
+    use_one_arena()
 
 
 class CycleCollector:
