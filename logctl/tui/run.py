@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.common.allocation import use_one_arena
 from logctl.tui.control.actions import Action, Dashboard
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, Reading
@@ -102,6 +103,7 @@ def _show(
     with FirstFrame(header, first) as frame:
         frame.begin()
         relay = _Relay(store, frame, recorder)
+        use_one_arena()
         collector = Collector(connect, relay.deliver)
         collector.watch(first.sources())
 

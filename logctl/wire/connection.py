@@ -259,10 +259,19 @@ class ClientConversation:
             self.negotiated = True
 
 
-@lru_cache(maxsize=1)
 def _whole_metadata(body: bytes, version: int) -> Any:
-    """Decode the metadata of all topics once for all connections of the process: it can take tens of megabytes."""
-    return decode_response(memoryview(bytes(_CORRELATION_ID_BYTES) + body), METADATA, version)
+    """Return one decoded copy for all connections of the process, also if several threads decode at the same time: the
+    metadata of all topics can take tens of megabytes."""
+    copies = _decoded_copies(body, version)
+    if not copies:
+        copies.append(decode_response(memoryview(bytes(_CORRELATION_ID_BYTES) + body), METADATA, version))
+        del copies[1:]
+    return copies[0]
+
+
+@lru_cache(maxsize=1)
+def _decoded_copies(body: bytes, version: int) -> list[Any]:
+    return []
 
 
 def expects_response(request: Message) -> bool:

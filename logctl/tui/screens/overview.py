@@ -82,7 +82,7 @@ def _read_topic_figures(session: Session, visible: Sequence[str]) -> ReadItems:
     """Size and retention. `visible` also has the rows of the other panels."""
     from logctl.admin.topics.figures import FigureMeter, retention_text
 
-    topics = sorted(set(visible).intersection(topic_names(session)))
+    topics = sorted(set(visible).intersection(topic_names(session))) if visible else []
     if not topics:
         return ReadItems(())
     sizes: Mapping[str, Item] = {}
