@@ -40,6 +40,8 @@ class Detail(NamedTuple):
     title: str
     lines: Sequence[Line]
     tables: Sequence[PaneTable] = ()
+    is_text_first: bool = False
+    """Charts get only the room that the lines leave."""
 
 
 class Page(NamedTuple):

@@ -43,10 +43,10 @@ def pane_lines(detail: Detail, shown: ChartSet, window: TimeWindow, width: int, 
         "tables": sum(map(_wanted_lines, table_rows)),
     }
     given = dict.fromkeys(wanted, 0)
-    for part, most in _SHARES:
+    for part, most in (("text", _ALL), *_SHARES) if detail.is_text_first else _SHARES:
         lines_of_part = min(most, wanted[part], height - sum(given.values()) + given[part])
         if lines_of_part >= min(wanted[part], _LEAST_LINES.get(part, 0)):
-            given[part] = lines_of_part
+            given[part] = max(given[part], lines_of_part)
     lines = list(detail.lines[: given["text"]])
     chart_rows = chart_rows[: given["charts"] and max(1, given["charts"] // _CHART_ROW_LINES[0])]
     for charts in chart_rows:

@@ -8,6 +8,8 @@ from itertools import chain, repeat
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.text import neutral
+from logctl.tui.charts.drawing import ChartSet
+from logctl.tui.charts.pasts import group_charts
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.control.muting import mute_actions
 from logctl.tui.data.cluster_state import (
@@ -20,8 +22,10 @@ from logctl.tui.data.cluster_state import (
     state_of,
 )
 from logctl.tui.data.collect import Item, PolledSource
-from logctl.tui.data.sources import HEALTH
+from logctl.tui.data.past import group_past
+from logctl.tui.data.sources import CHANGES, HEALTH, LAG
 from logctl.tui.data.store import ReadingStore
+from logctl.tui.panes.overview import group_of_cause
 from logctl.tui.view import Detail, Page, ResourceView
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn
 from logctl.tui.widgets.problem_text import problem_title
@@ -178,6 +182,7 @@ def _remedy_action(name: str, key: str, remedy: Item) -> Action:
 class CausesView(ResourceView):
     name = "causes"
     title = "Incidents"
+    has_charts = True
 
     def sources(self) -> Sequence[PolledSource]:
         return (HEALTH,)
@@ -217,7 +222,14 @@ class CausesView(ResourceView):
         return Detail(
             problem_title(item, self.store.now_s(), width - 2),
             [part for line in lines for part in wrapped(line, width, indent=2)],
+            is_text_first=True,
         )
+
+    def charts(self, item: Item) -> ChartSet:
+        return ChartSet() if (group := group_of_cause(item)) is None else group_charts(self.store, group)
+
+    def detail_sources(self, item: Item) -> Sequence[PolledSource]:
+        return () if (group := group_of_cause(item)) is None else (group_past(self.store, group), LAG, CHANGES)
 
     def notice(self) -> str:
         return "nothing needs attention"

@@ -44,7 +44,7 @@ def test_no_quota_is_offered_for_a_client_without_a_name(client_id):
 def test_names_cannot_control_the_terminal():
     view, text = ClientsView(ReadingStore()), "a\x1b[2J"
     item = client_item(SeenClient(text, text, groups={text}), {(("client-id", text),): {KEY: 1.0}})
-    title, lines, _ = view.detail(item, 80)
+    title, lines, *_ = view.detail(item, 80)
     shown = [title, *(column.text(item) for column in view.columns()), *(span[0] for line in lines for span in line)]
     assert all(part.isprintable() for part in shown)
 
