@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
+from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.common.errors import Cancelled, LogctlError
@@ -25,6 +26,7 @@ Kept = TypeVar("Kept")
 _MANY_PARTITIONS: Final = 1000
 _LARGE_TIMEOUT_FACTOR: Final = 3
 _CHANGES_KEPT: Final = 200
+_PARTITIONS_KEPT: Final = 12
 
 
 def reasons(failures: Mapping[str, LogctlError]) -> dict[str, str]:

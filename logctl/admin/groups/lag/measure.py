@@ -65,7 +65,7 @@ class PartitionLag(NamedTuple):
     def with_oldest(self, oldest_ms: int | None, oldest_offset: int | None, record_bytes: int) -> PartitionLag:
         """Return the partition with its oldest unread record, more quickly than `_replace`."""
         later = oldest_ms, self.read_all, self.waits_for, oldest_offset, self.share, record_bytes, self.skipped
-        return self._make(self[: -len(later)] + later)
+        return PartitionLag._make(self[: -len(later)] + later)
 
     @property
     def aged_offset(self) -> int:
