@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.lag.shared_samples import SharedSampler
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.listing import health_item
 from logctl.admin.health.causes.monitor import CauseMonitor
 from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.health.causes.services import HealthWithServices
+from logctl.admin.health.causes.shared_samples import SharedSampler
 from logctl.admin.health.findings import HealthThresholds
 from logctl.tui.data.collect import Item
 

@@ -15,8 +15,8 @@ from logctl.tui.data.collect import Item, PolledSource, ReadItems
 if TYPE_CHECKING:
     from logctl.admin.catalogue.read_registry import Poll
     from logctl.admin.contexts.session import Session
-    from logctl.admin.groups.lag.shared_samples import SharedSampler
     from logctl.admin.health.causes.incident_log import IncidentLog
+    from logctl.admin.health.causes.shared_samples import SharedSampler
     from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.byte_rates import ByteRates
     from logctl.admin.topics.topics import FoundTopics
@@ -118,7 +118,7 @@ def _with_time_for_groups(session: Session) -> Session:
 
 
 def _sampler(session: Session) -> SharedSampler:
-    from logctl.admin.groups.lag.shared_samples import SharedSampler
+    from logctl.admin.health.causes.shared_samples import SharedSampler
 
     return kept(session, "samples of groups", SharedSampler)
 

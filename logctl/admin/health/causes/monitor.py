@@ -8,7 +8,6 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.lag.shared_samples import SharedSampler
 from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.health.causes.brokers import down_brokers
@@ -22,6 +21,7 @@ from logctl.admin.health.causes.mutes import mutes_at
 from logctl.admin.health.causes.onsets import OnsetReader
 from logctl.admin.health.causes.producer_quota import QuotaReader
 from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
+from logctl.admin.health.causes.shared_samples import SharedSampler
 from logctl.admin.health.causes.unfinished import UnfinishedWorkReader
 from logctl.admin.health.causes.volumes import filling_volumes
 from logctl.admin.health.checks import CHECKS

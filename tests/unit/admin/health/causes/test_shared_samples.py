@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.groups.groups import FoundGroups
-from logctl.admin.groups.lag.shared_samples import SharedSampler
+from logctl.admin.health.causes.shared_samples import SharedSampler
 from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, Unreachable
 
