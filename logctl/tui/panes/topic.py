@@ -109,10 +109,10 @@ class TopicPane(NamedTuple):
 
         def rank(partition: Item) -> tuple[bool, float, int]:
             share = shares.get(partition["name"], {})
-            return bool(partition["faults"]), share.get("writes") or 0, share.get("size_bytes") or 0
+            return _is_faulty(partition), share.get("writes") or 0, share.get("size_bytes") or 0
 
         rows = [{**row, **shares.get(row["name"], {})} for row in nlargest(_ROWS, partitions, key=rank)]
-        has_faults = any(row["faults"] for row in rows)
+        has_faults = any(map(_is_faulty, rows))
         shown = [
             listed(plain("PARTITION", "partition", number=True)),
             columns["LEADER"]._replace(spare=1 if has_faults else 4),
@@ -221,6 +221,11 @@ def _read_writers(topic: str, session: Session, visible: Sequence[str]) -> ReadI
 
     clients = ClientMonitor(ClientFilter(topic), reads_groups=False).look(session).items
     return ReadItems([{**client, "label": client_label(client)} for client in clients if _has_written(client)])
+
+
+def _is_faulty(partition: Item) -> bool:
+    """Return whether the partition lacks a leader or a replica. Another than the preferred leader is harmless."""
+    return any(fault != "no-preferred-leader" for fault in partition["faults"])
 
 
 def _has_written(client: Item) -> bool:

@@ -25,7 +25,7 @@ def test_faulty_partitions_come_before_busy_ones_and_unknown_figures_give_no_ske
     pane = TopicPane(store, "orders", tuple)
     rows = [
         {"name": f"orders:{number}", "partition": number, "writes": writes, "size_bytes": None, "faults": faults}
-        for number, (writes, faults) in enumerate([(1, []), (9, []), (None, ["offline"])])
+        for number, (writes, faults) in enumerate([(1, ["no-preferred-leader"]), (9, []), (None, ["offline"])])
     ]
     store.put(Reading(pane.shares.name, ReadItems(rows), 1.0))
     table = pane.partition_table(rows, {column.title: column for column in Partitions(store).columns()})
