@@ -81,5 +81,5 @@ def rate_count_text(per_second: float | None, noun: str = "") -> str:
     """How many of something a second: (1234.5, 'records') -> '1,234 records/s', 0.25 -> '0.25/s'."""
     if per_second is None:
         return UNKNOWN
-    shown = f"{per_second:,.0f}" if abs(per_second) >= 100 or per_second == int(per_second) else f"{per_second:.2g}"
+    shown = f"{per_second:,.0f}" if abs(per_second) >= 10 or per_second == int(per_second) else f"{per_second:.2g}"
     return f"{shown} {noun}/s" if noun else f"{shown}/s"

@@ -49,5 +49,6 @@ def test_durations_are_shown_in_their_two_largest_units(duration_ms: float | Non
 def test_rates_and_counts_carry_their_unit() -> None:
     assert [rate_text(value) for value in (None, 1536)] == ["-", "1.5 KiB/s"]
     assert [count_text(value) for value in (None, 7, 1234567)] == ["-", "7", "1,234,567"]
+    assert rate_count_text(99.7) == "100/s"
     texts = [rate_count_text(None), rate_count_text(0.25), rate_count_text(3), rate_count_text(1234.5, "records")]
     assert texts == ["-", "0.25/s", "3/s", "1,234 records/s"]
