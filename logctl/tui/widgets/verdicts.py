@@ -43,7 +43,9 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
     state = (lag_state(item) or "lag not assessed yet").capitalize()
     lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
     catch_up = catch_up_text(item)
+    worst = item["partitions"][0] if item.get("partitions") and behind_style(item) else {}
     figures = {
+        "worst": worst.get("lag") and f"{worst['topic']}:{worst['partition']}",
         **figure_texts(item),
         "in repartition topics": item.get("repartition_lag") and f"{item['repartition_lag']:,}",
         "oldest unread": item["time_lag_ms"]
