@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection
+from heapq import nlargest
 from typing import Final, NamedTuple
 
 from logctl.client.admin.partition_offsets import spots_at
@@ -21,7 +22,8 @@ from logctl.wire.special_timestamps import LATEST
 
 BUSIEST: Final = 1000
 """So many partitions are asked each time."""
-_WHOLE_EVERY_S: Final = 60.0
+_WHOLE_PAUSES_S: Final = (0.0, 0.0, 15.0, 60.0)
+"""By the number of whole looks so far. The first two lie too close together to see a producer that pauses."""
 _PATIENCE_S: Final = 2.0
 
 
@@ -44,16 +46,19 @@ class ProduceMeter:
         self._rates: dict[TopicPartition, float] = {}
         self._looks = self._whole_looks = 0
         self._whole_s = 0.0
+        self.growing: dict[TopicPartition, int] = {}
+        """The partitions that grew most between the last two whole looks, with their ends at the last."""
         self._unanswered: Collection[TopicPartition] = ()
 
     def look(self, cluster: Cluster, deadline: Deadline) -> ProduceRate:
         """The rates since the last look; unknown after the first. Raises when no leader answers."""
         is_small = len(self._ends) <= self._busiest
-        whole = is_small or self._whole_looks < 2 or self._clock() - self._whole_s >= _WHOLE_EVERY_S
+        pause_s = _WHOLE_PAUSES_S[min(self._whole_looks, len(_WHOLE_PAUSES_S) - 1)]
+        whole = is_small or self._clock() - self._whole_s >= pause_s
         if whole or len(cluster.leaders) < len(self._ends):  # the last look may have used another session
             cluster.refresh(deadline, None)
         led = [place for place, leader in cluster.leaders.items() if leader.node_id >= 0]
-        asked = led if whole else self._growing()
+        asked = led if whole else list(self.growing)
         spots = spots_at(cluster, asked, LATEST, False, deadline.at_most(_PATIENCE_S))
         if spots.failures and not spots.found:
             raise next(iter(spots.failures.values()))
@@ -76,7 +81,9 @@ class ProduceMeter:
         if whole:
             self._whole_looks += 1
             self._whole_s = now_s
-            self._ends, self._rates = found, rates
+            earlier = {place: end for place, (_, end) in self._ends.items()} | self.growing
+            busiest = nlargest(self._busiest, ends, key=lambda place: ends[place] - earlier.get(place, 0))
+            self._ends, self._rates, self.growing = found, rates, {place: ends[place] for place in busiest}
         else:
             self._ends.update(found)
             self._rates.update(rates)
@@ -95,6 +102,3 @@ class ProduceMeter:
         led, silent = cluster.by_leader(written), cluster.by_leader(self._unanswered)
         brokers = sorted(cluster.brokers.keys() - silent.keys()) if self._looks > 1 else []
         return {broker: {place: self._rates[place] for place in led.get(broker, ())} for broker in brokers}
-
-    def _growing(self) -> list[TopicPartition]:
-        return sorted(self._rates, key=self._rates.__getitem__, reverse=True)[: self._busiest]

@@ -282,6 +282,13 @@ def test_the_produce_rate_is_the_growth_of_the_ends():
     assert meter.rate().total == 1.0
 
 
+def test_a_busy_partition_is_still_asked_after_a_pause_of_its_producer():
+    meter, quiet, busy = ProduceMeter(busiest=1), ("quiet", 0), ("busy", 0)
+    for ends in ({quiet: 0, busy: 0}, {quiet: 1, busy: 500}, {busy: 900}, {busy: 900}, {quiet: 2, busy: 900}):
+        meter.take(ends, whole=quiet in ends)
+    assert list(meter.growing) == [busy]
+
+
 @given(st.integers(3, 80), st.integers(0, 50), st.integers(0, 200))
 def test_the_panels_fill_the_height_and_causes_always_have_a_row(height, causes, brokers):
     heights = panel_heights(height, causes, brokers)
