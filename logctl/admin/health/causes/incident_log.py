@@ -16,6 +16,7 @@ from logctl.admin.health.causes.incidents import (
     RESOLVED,
     HealthRound,
     Incident,
+    MeasuredRecovery,
     advance,
     meaning,
 )
@@ -54,6 +55,7 @@ class IncidentLog:
         self._plans = PlanReader()
         self._journal_state: object = None
         self._changes: list[MadeChange] = []
+        self._has_running_plan = False
 
     def add(self, evidence: Evidence, causes: Sequence[Cause], cluster: Cluster | None = None) -> list[dict[str, Any]]:
         """Take the next round, and return a row for each incident. Without a cluster, no step is ticked."""
@@ -62,13 +64,20 @@ class IncidentLog:
         if cluster is not None:
             with suppress(LogctlError, OSError):
                 self._read_changes(cluster, of_team=not evidence.view.silent)
-        health = HealthRound(evidence.now_ms, causes, partial(measure_recovery, evidence), self._changes)
+        health = HealthRound(evidence.now_ms, causes, partial(self._recovery, evidence), self._changes)
         self._incidents = advance(self._incidents, health)
         return [incident_row(incident) for incident in self._incidents]
 
     def add_silence(self, cause: Cause, now_ms: int) -> None:
         """Take a round in which no broker answered."""
         self._incidents = advance(self._incidents, HealthRound(now_ms, [cause], lambda incident: None))
+
+    def _recovery(self, evidence: Evidence, incident: Incident) -> MeasuredRecovery | None:
+        """Measure a recovery. A remedy takes effect before its plan ends, so a running plan gets one more round to be
+        named as the remedy."""
+        recovery = measure_recovery(evidence, incident)
+        is_early = self._has_running_plan and incident.state == ACTIVE
+        return recovery._replace(is_complete=False) if recovery and is_early else recovery
 
     def _is_catching_up(self, view: ClusterView, causes: Sequence[Cause]) -> bool:
         """Whether only brokers that have just returned are out of sync: that is their recovery, and no new incident."""
@@ -83,9 +92,11 @@ class IncidentLog:
     def _read_changes(self, cluster: Cluster, *, of_team: bool) -> None:
         ongoing = [incident for incident in self._incidents if incident.state != RESOLVED and not incident.is_note]
         commands = {command for incident in ongoing for step in incident.steps if (command := step.remedy["change"])}
+        self._has_running_plan = False
         if not commands:
             return
         plans = self._plans.read(cluster, of_team=of_team)
+        self._has_running_plan = any(plan.running for plan in plans)
         if self._journal_state == (plans, commands):
             return
         self._journal_state, self._changes = (plans, commands), []

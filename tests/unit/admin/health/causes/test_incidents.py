@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import random
+from types import SimpleNamespace
 
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.evidence import Evidence, ProducerQuota
 from logctl.admin.health.causes.growth import Growth
 from logctl.admin.health.causes.incident_log import IncidentLog, incident_row
@@ -166,3 +168,11 @@ def test_a_group_that_cannot_be_read_is_not_resolved():
     partly_read = evidence(902)._replace(unread={"consumer groups": Unreachable("broker 2 does not answer")})
     assert [row["state"] for row in log.add(partly_read, [])] == [ACTIVE]
     assert [row["state"] for now_s in (905, 925) for row in log.add(evidence(now_s), [])] == ["recovering", RESOLVED]
+
+
+@pytest.mark.parametrize(("is_running", "state"), [(True, "recovering"), (False, RESOLVED)])
+def test_a_running_plan_gets_one_round_to_be_named_as_the_remedy(monkeypatch, is_running, state):
+    monkeypatch.setattr(PlanReader, "read", lambda *_, **__: [SimpleNamespace(running=is_running, state=None)])
+    log, rounds = IncidentLog(), [[{**DOWN, "remedies": [BALANCE]}], [], []]
+    states = [log.add(evidence(5 * number), causes, object())[0]["state"] for number, causes in enumerate(rounds)]
+    assert states == [ACTIVE, state, RESOLVED]
