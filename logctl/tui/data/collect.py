@@ -67,7 +67,7 @@ class PolledSource(NamedTuple):
     """What is read, and how often. `of_window`: only about the items in the window. `diagnose`: gives the cause of
     a failed read. `state`: gives a value that stays equal while the source is idle. `beat_s`: reads begin at
     multiples of this time. `cpu_factor`: from the second read on, the pause is this multiple of the read's CPU time, if
-    that is longer than the interval."""
+    that is longer than the interval. `partial_interval_s`: the interval while the fact `partial` is set."""
 
     name: str
     interval_s: float
@@ -77,6 +77,7 @@ class PolledSource(NamedTuple):
     state: Callable[[ReadItems], object] | None = None
     beat_s: float = 0.0
     cpu_factor: float = 0.0
+    partial_interval_s: float = 0.0
 
 
 class Reading(NamedTuple):
@@ -240,11 +241,17 @@ class _Worker:
         _ = value.by_name  # made here and not in the thread of the screen
         state = self.source.state(value) if self.source.state and not value.errors else None
         pause_s = self._backoff.pause_s(state, client.traffic_bytes - bytes_before, time.monotonic())
-        cpu_pause_s = min(_CPU_PAUSE_MAX_S, self.source.cpu_factor * (time.thread_time() - cpu_before_s))
-        if self._newest.value is not None and cpu_pause_s > self.source.interval_s:
-            pause_s = max(pause_s, cpu_pause_s)
+        pause_s = max(pause_s, self._pause_for_cost_s(value, time.thread_time() - cpu_before_s))
         requests = client.requests_sent - requests_before
         self._newest = Reading(self.source.name, value, time.time(), requests=requests, idle_pause_s=pause_s)
+
+    def _pause_for_cost_s(self, value: ReadItems, cpu_s: float) -> float:
+        """Return the pause that a large cluster needs; 0 if the interval is enough."""
+        if self._newest.value is None:
+            return 0.0
+        of_partial_s = self.source.partial_interval_s if value.facts.get("partial") else 0.0
+        pause_s = max(of_partial_s, min(_CPU_PAUSE_MAX_S, self.source.cpu_factor * cpu_s))
+        return pause_s if pause_s > self.source.interval_s else 0.0
 
     def _failed(self, error: Exception) -> None:
         self.failures += 1

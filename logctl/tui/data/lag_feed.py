@@ -34,6 +34,8 @@ class LagFeed:
         """Return the groups in the order of their names."""
         cluster, deadline = session.cluster, session.deadline
         self._broker_wait.connect(cluster, deadline)
+        if cluster.topic_count is None:
+            cluster.refresh(deadline, None)  # lets the samples choose the cheaper metadata request
         groups, failures = self._sampler.for_listing(cluster, deadline, batch_jobs(cluster, now_ms()), session.watched)
         expiries = self._expiries.read(cluster, idle_groups(groups), deadline.at_least(session.timeout_s))
         self._rows = {judged.found.group.name: self._row(judged, expiries) for judged in groups}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
-from functools import partial
+from functools import lru_cache, partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -244,7 +244,12 @@ def all_changes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
-    changes = all_changes(session, visible)
+    return _newest_changes(all_changes(session, visible))
+
+
+@lru_cache(maxsize=1)
+def _newest_changes(changes: ReadItems) -> ReadItems:
+    """Return the same object for the same journal, which repaints nothing."""
     return ReadItems(changes.items[:_CHANGES_KEPT], facts=changes.facts)
 
 
@@ -253,7 +258,7 @@ HEALTH: Final = PolledSource("health", 5.0, _health, diagnose=_diagnose_silence,
 """Findings of the health checks; verdict, counts, incidents, faulty topics, moves and byte rates are facts."""
 LAG: Final = PolledSource("lag", 5.0, _lag, state=_lag_state, beat_s=HEALTH.beat_s, cpu_factor=15)
 """Groups with their lag and verdict, each with its worst partitions."""
-PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate, state=_produce_state)
+PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate, state=_produce_state, partial_interval_s=5.0)
 """Records a second by topic; the rates of the cluster and of its leaders are facts."""
 CHANGES: Final = PolledSource("changes", 10.0, _changes)
 """The newest changes of the shown cluster, the last first. Whether they include the team's is a fact."""
