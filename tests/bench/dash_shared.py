@@ -36,7 +36,7 @@ DOWN, HOME = b"\x1b[B", b"\x1b[H"
 
 
 class OverviewCost(NamedTuple):
-    """`first_screen_s`: until the panels are there. `first_groups_s`: until the first stuck group is named."""
+    """`first_screen_s`: until the panels are there. `first_groups_s`: until the groups are listed."""
 
     first_screen_s: float
     first_groups_s: float
@@ -79,7 +79,7 @@ def measure(program: str, bootstrap: str, *, with_keys: bool) -> OverviewCost:
 
 def measure_overview(terminal: Terminal) -> OverviewCost:
     times_s = []
-    for text in (b"Busiest topics", b"stuck"):
+    for text in (b"Busiest topics", b"GROUP"):
         terminal.until(text)
         times_s.append(time.monotonic() - terminal.began_s)
     terminal.rest(MINUTE_S - times_s[-1])
