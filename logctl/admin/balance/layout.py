@@ -16,7 +16,8 @@ Replicas = tuple[int, ...]
 
 class PlacedPartition(NamedTuple):
     """A partition with its replicas, the preferred leader first, and the size of one of them. `pinned`: they stay where
-    they are. `factor`: how many it shall have; 0 for as many as now. `lagging`: those that are not in sync."""
+    they are. `factor`: how many it shall have; 0 for as many as now. `lagging`: those that are not in sync.
+    `bytes_per_s`: the writes, which every replica receives. `read_bytes_per_s`: the reads, which the leader serves."""
 
     place: TopicPartition
     replicas: Replicas
@@ -25,6 +26,12 @@ class PlacedPartition(NamedTuple):
     bytes_per_s: int = 0
     factor: int = 0
     lagging: Replicas = ()
+    read_bytes_per_s: int = 0
+
+    @property
+    def led_bytes_per_s(self) -> int:
+        """The traffic between clients and the partition's leader."""
+        return self.bytes_per_s + self.read_bytes_per_s
 
 
 class BalanceGoal(NamedTuple):
@@ -33,7 +40,7 @@ class BalanceGoal(NamedTuple):
     may get in addition, where that is known. `fill`: the only broker that receives replicas, with `by` 'replicas'.
     Without `has_topics`, each partition counts as a topic of its own. `then_by`: a second measure, which is balanced as
     far as that takes no broker out of its tolerance of `by`. `fenced_racks`: the racks of stopped brokers, where the
-    cluster reports them."""
+    cluster reports them. `capacities`: the bytes that each broker has for logs; without them, shares are equal."""
 
     racks: Mapping[int, str | None]
     by: Measure | None = None
@@ -48,6 +55,7 @@ class BalanceGoal(NamedTuple):
     has_topics: bool = True
     then_by: Measure | None = None
     fenced_racks: Mapping[int, str | None] = MappingProxyType({})
+    capacities: Mapping[int, int] = MappingProxyType({})
 
     @property
     def leaving(self) -> frozenset[int]:

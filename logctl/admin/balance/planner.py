@@ -28,6 +28,7 @@ from logctl.admin.balance.evenness import TopicGaps, gaps_of
 from logctl.admin.balance.fill import fill_broker
 from logctl.admin.balance.layout import BalanceGoal, KeptBalance, PlacedPartition, ReplicaLayout, Replicas, added
 from logctl.admin.balance.leaders import balance_leaders, even_topic_leaders
+from logctl.admin.balance.missed import MissedGoal
 from logctl.admin.balance.placement import place_demanded
 from logctl.admin.balance.search import improve
 from logctl.admin.balance.shares import Shares, are_reached, shares_of
@@ -42,7 +43,7 @@ _ROUNDS_MAX: Final = 20
 class BalancedReplicas(NamedTuple):
     """`moved`: the replicas of each partition that changes. `least_bytes`: what any plan has to copy that comes as near
     to the goal. `reached`: every broker is within the tolerance. `brokers`: those that take part. `made_uneven`: the
-    reason for each topic that was even and no longer is."""
+    reason for each topic that was even and no longer is. `missed`: the goals that the plan does not reach."""
 
     moved: dict[TopicPartition, Replicas]
     copied_bytes: int
@@ -50,6 +51,7 @@ class BalancedReplicas(NamedTuple):
     reached: bool
     brokers: tuple[int, ...]
     made_uneven: dict[str, str]
+    missed: tuple[MissedGoal, ...] = ()
 
 
 def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> BalancedReplicas:
