@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 _SKEWED: Final = 0.2
-"""A broker that holds or leads so much more or less than the mean is marked."""
+"""A broker that holds or leads so much more or less than its share is marked."""
 _SKEWED_BYTES: Final = 1 << 20
 _FULL_SHARES: Final = ((0.95, ALERT), (0.85, WARNING))
 _BEHIND_MS: Final = 10_000
@@ -91,6 +91,7 @@ def _volumes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.admin.moves.capacities import capacities_of
     from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline)
@@ -98,7 +99,9 @@ def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
     sizes: dict[int, int] = {}
     for one in found.found:
         sizes[one.broker] = sizes.get(one.broker, 0) + one.size_bytes
-    items = [{"name": f"node-{broker}", "size_bytes": size} for broker, size in sizes.items() if broker not in silent]
+    sizes = {broker: size for broker, size in sizes.items() if broker not in silent}
+    shares = capacities_of(found.found, session.cluster.brokers).shares(sizes)
+    items = [{"name": f"node-{node}", "size_bytes": size, "share_bytes": shares[node]} for node, size in sizes.items()]
     return ReadItems(items, reasons(found.failures))
 
 
@@ -282,7 +285,7 @@ class Brokers(ResourceView):
             ),
             figure(size("FREE", "usable_bytes", spare=DETAIL), store, VOLUMES.name, _volume_style),
             figure(columns["SIZE"]._replace(spare=0), store, SIZES.name),
-            figure(_skew_column("SIZE-SKEW", self._size_skew, 0), store, SIZES.name, self._size_style),
+            figure(_skew_column("SIZE-SKEW", _size_skew, 0), store, SIZES.name, _size_style),
             figure(columns["LEADERS"], store, LOAD.name, lambda item: WARNING if _is_skewed(item) else ""),
             figure(leader_skew, store, LOAD.name, lambda item: WARNING if _is_skewed(item) else ""),
             figure(columns["REPLICAS"]._replace(spare=DETAIL), store, LOAD.name),
@@ -292,18 +295,6 @@ class Brokers(ResourceView):
             figure(columns["BUILD"]._replace(spare=6), store, BUILDS.name),
             listed(duration("METADATA-LAG", "quorum_lag_ms", wide=True)),
         ]
-
-    def _mean_bytes(self) -> float:
-        sizes = [item["size_bytes"] for item in self.store.items(SIZES.name)]
-        return sum(sizes) / len(sizes) if sizes else 0.0
-
-    def _size_skew(self, item: Item) -> float:
-        mean_bytes = self._mean_bytes()
-        return item["size_bytes"] / mean_bytes - 1 if mean_bytes else 0.0
-
-    def _size_style(self, item: Item) -> str:
-        mean_bytes = self._mean_bytes()
-        return WARNING if abs(item["size_bytes"] - mean_bytes) > max(_SKEWED * mean_bytes, _SKEWED_BYTES) else ""
 
     def detail(self, item: Item, width: int) -> Detail:
         """The causes that are about the broker, its figures, its busiest partitions and its log directories."""
@@ -342,6 +333,15 @@ class Brokers(ResourceView):
 def _missing(load: Mapping[str, Any]) -> dict[str, Any]:
     unknown = dict.fromkeys(("host", "port", "rack", "controller", "fenced", "quorum_lag_ms"))
     return {**unknown, "name": load["name"], "id": load["id"], "roles": ["broker"], "state": "missing"}
+
+
+def _size_skew(item: Item) -> float:
+    return item["size_bytes"] / item["share_bytes"] - 1 if item["share_bytes"] else 0.0
+
+
+def _size_style(item: Item) -> str:
+    share_bytes = item["share_bytes"]
+    return WARNING if abs(item["size_bytes"] - share_bytes) > max(_SKEWED * share_bytes, _SKEWED_BYTES) else ""
 
 
 def _is_skewed(item: Item) -> bool:

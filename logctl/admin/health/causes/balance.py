@@ -6,9 +6,11 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from logctl.admin.balance.layout import keeps_racks
 from logctl.admin.health.causes.evidence import Evidence, Unexplained, effects_of
 from logctl.admin.health.causes.model import Cause, cause, change_remedy
 from logctl.admin.listings.units import size_text
+from logctl.admin.moves.capacities import capacities_of
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.wording import counted
 from logctl.client.connection.link import NotOffered
@@ -41,6 +43,25 @@ def _gap(loads: Mapping[int, int], at_least: int) -> tuple[int, int] | None:
     return (most, least) if is_uneven else None
 
 
+def byte_shares(view: ClusterView) -> dict[int, float]:
+    """Return the bytes that each broker should hold, by its capacity. Cordoned brokers are left out."""
+    usable = {broker: own for broker, own in view.log_dirs.items() if not all(entry.cordoned for entry in own)}
+    capacities = capacities_of([entry for own in view.log_dirs.values() for entry in own], view.brokers)
+    return capacities.shares({broker: sum(entry.size_bytes for entry in own) for broker, own in usable.items()})
+
+
+def _movable_sizes(view: ClusterView, source: int, destination: int) -> Iterator[int]:
+    """Yield the sizes of the replicas that the destination lacks, and that the racks allow there."""
+    racks = {node: broker.rack for node, broker in view.brokers.items()}
+    holders: dict[tuple[str, int], dict[int, int]] = {}
+    for broker, directories in view.log_dirs.items():
+        for replica in (replica for entry in directories for replica in entry.replicas):
+            holders.setdefault((replica.topic, replica.partition), {})[broker] = replica.size_bytes
+    for sizes in holders.values():
+        if source in sizes and destination not in sizes and keeps_racks(racks, tuple(sizes), source, destination):
+            yield sizes[source]
+
+
 def _by_bytes(view: ClusterView) -> Iterator[Cause]:
     """A cordoned broker is meant to be empty."""
     usable = {
@@ -51,23 +72,30 @@ def _by_bytes(view: ClusterView) -> Iterator[Cause]:
     if len(usable) < 2 or view.silent or any(entry.failure for entries in usable.values() for entry in entries):
         return
     loads = {broker: sum(entry.size_bytes for entry in directories) for broker, directories in usable.items()}
-    gap = _gap(loads, _MIN_GAP_BYTES)
+    shares, mean_bytes = byte_shares(view), sum(loads.values()) / len(loads)
+    scaled = {broker: round(load * mean_bytes / (shares[broker] or 1)) for broker, load in loads.items()}
+    gap = _gap(scaled, _MIN_GAP_BYTES)
     if gap is None:
         return
     most, least = gap
-    there = {(replica.topic, replica.partition) for entry in usable[least] for replica in entry.replicas}
-    gap_bytes = loads[most] - loads[least]
-    replicas = (replica for entry in usable[most] for replica in entry.replicas)
-    movable = (replica.size_bytes for replica in replicas if (replica.topic, replica.partition) not in there)
+    # Twice the bytes whose move makes the two brokers equally full.
+    gap_bytes = 2 * (loads[most] * shares[least] - loads[least] * shares[most]) / (shares[most] + shares[least])
+    movable = _movable_sizes(view, most, least)
     if sum(size_bytes for size_bytes in movable if size_bytes < 0.9 * gap_bytes) < 0.1 * gap_bytes:
         return  # no move would narrow the gap
+    detail = f"broker {most} holds {size_text(loads[most])}, broker {least} only {size_text(loads[least])}"
+    if shares[most] != shares[least]:
+        detail = (
+            f"broker {most} holds {size_text(loads[most])} and broker {least} {size_text(loads[least])}, but their "
+            f"shares by disk capacity are {size_text(shares[most])} and {size_text(shares[least])}"
+        )
     yield cause(
         "uneven-brokers",
         "info",
         "cluster",
         "Data is spread unevenly over brokers",
-        f"broker {most} holds {size_text(loads[most])}, broker {least} only {size_text(loads[least])}",
-        hint="move replicas to the brokers that hold less data",
+        detail,
+        hint="move replicas to the brokers that hold less than their share",
         remedies=[change_remedy("spread data evenly over the brokers", "reassign execute", balance="bytes")],
         variant="bytes",
     )

@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes
+from logctl.admin.health.causes.balance import byte_shares
 from logctl.admin.health.causes.emergency_limits import MIN_AGE_MS
 from logctl.admin.health.causes.evidence import Evidence, LocalRetention, RetentionRules
 from logctl.admin.health.causes.model import Remedy, change_remedy, read_remedy
@@ -267,10 +268,14 @@ def _copies(evidence: Evidence, volume: FillingVolume) -> int:
 
 
 def _move_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
-    """Balancing helps if a broker on another, emptier volume holds clearly fewer bytes, and can take a replica."""
+    """Balancing helps if a broker on another, emptier volume holds clearly less of its share, and can take a
+    replica."""
     view = evidence.view
-    held = {broker: sum(entry.size_bytes for entry in directories) for broker, directories in view.log_dirs.items()}
-    here = max(held[broker] for broker in volume.brokers)
+    held = {
+        broker: sum(entry.size_bytes for entry in view.log_dirs[broker]) / (share or 1)
+        for broker, share in byte_shares(view).items()
+    }
+    here = max(held.get(broker, 0) for broker in volume.brokers)
     partitions = (partition for topic in view.topics.values() if not topic.internal for partition in topic.partitions)
     assignments = {partition.replicas for partition in partitions}
     movable = [replicas for replicas in assignments if set(replicas).intersection(volume.brokers)]

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.growth import Growth, Shrink, topic_sizes
+from logctl.admin.moves.capacities import by_file_system
 from logctl.admin.topics.disk_room import has_ample_room
 from logctl.client.admin.log_dirs import BrokerLogDir
 
@@ -81,25 +82,8 @@ def _is_nearly_full(evidence: Evidence, volume: FillingVolume) -> bool:
 
 
 def _by_file_system(evidence: Evidence) -> list[list[BrokerLogDir]]:
-    groups: dict[tuple[str, int | None], list[list[BrokerLogDir]]] = {}
-    for broker, directories in sorted(evidence.view.log_dirs.items()):
-        for directory in (directory for directory in directories if directory.used_share is not None):
-            alike = groups.setdefault((evidence.view.brokers[broker].address.host, directory.total_bytes), [])
-            shared = next((group for group in alike if _share_a_volume([*group, directory])), None)
-            if shared is None:
-                alike.append([directory])
-            else:
-                shared.append(directory)
-    return [group for alike in groups.values() for group in alike]
-
-
-def _share_a_volume(directories: list[BrokerLogDir]) -> bool:
-    """The protocol has no volume id. Directories of one host are taken to share a volume if they report the same size
-    and usage, and their logs together fit into that usage."""
-    shares = [directory.used_share or 0.0 for directory in directories]
-    if max(shares) - min(shares) > 0.02:
-        return False
-    return sum(directory.size_bytes for directory in directories) <= (max(shares) + 0.02) * _total_bytes(directories[0])
+    view = evidence.view
+    return by_file_system((entry for _, entries in sorted(view.log_dirs.items()) for entry in entries), view.brokers)
 
 
 def _total_bytes(directory: BrokerLogDir) -> int:
