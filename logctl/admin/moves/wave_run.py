@@ -99,7 +99,8 @@ class _WaveRun:
             with suppress(OperationFailed):  # a topic was deleted; the last step of the plan sees to the others
                 self._throttle.end(self._deadline)
         if self._arguments.get("elects"):
-            self._elect([one.place for one in wave if one.after[0] != one.leader and not self._outcomes[one.place]])
+            displaced = (one.place for one in wave if one.after[0] != one.leader)
+            yield from self._elect([place for place in displaced if not self._outcomes[place]])
         return {held(place): error for place, error in self._outcomes.items()}
 
     def _cancel_superseded(self) -> None:
@@ -253,10 +254,21 @@ class _WaveRun:
             rate = next_rate(self._throttle.bytes_per_s, used + ingress, ingress, self._calm, strain)
             self._throttle.adapt(rate, self._deadline)
 
-    def _elect(self, places: list[TopicPartition]) -> None:
-        """An election that is refused leaves a leader that works, so the move has not failed."""
-        if places and self._cluster.offers("ElectLeaders"):
+    def _elect(self, places: list[TopicPartition]) -> Iterator[Event]:
+        """Elect the preferred leaders until they are seen to lead. A refused election leaves a leader that works, so it
+        is a warning."""
+        patience, backoff = self._deadline.at_most(min(_METADATA_LAG_S, self._deadline.left_s / 2)), Backoff()
+        while places and self._cluster.offers("ElectLeaders"):
             elect(self._session, {"kind": "preferred", "partitions": places}, False)
+            found = partitions_now(self._cluster, places, self._deadline)[0]
+            places = [place for place in places if place in found and found[place].leader != self._targets[place][0]]
+            if not places or patience.expired:
+                break
+            backoff.pause(patience)
+        if names := [*map(place_text, places)]:
+            message = f"the preferred leader does not lead yet in {listed(names)}"
+            advice = "when the replicas are in sync, run `logctl partition elect --preferred --all`"
+            yield Remains(warning("leaders-not-elected", message, advice, partitions=names))
 
 
 def _is_cordon_refusal(error: LogctlError | None) -> bool:

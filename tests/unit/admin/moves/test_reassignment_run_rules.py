@@ -274,7 +274,8 @@ def test_a_wave_is_throttled_from_before_its_start_and_elects_only_what_has_move
     fix_results(monkeypatch, wave_run, WaveThrottle=(order := Mock()))
     order.attach_mock(calls.alter_reassignments, "start")
     order.attach_mock(fix_results(monkeypatch, run, _wait=())._wait, "wait")
-    list(run.events())
+    monkeypatch.setattr(wave_run, "_METADATA_LAG_S", 0)
+    assert list(run.events())[-1].consequence.message == "the preferred leader does not lead yet in a:0"
     assert [call[0] for call in order.mock_calls] == ["begin", "start", "wait", "end"]
     assert calls.elect.call_args.args[1] == {"kind": "preferred", "partitions": [A0]}
 
