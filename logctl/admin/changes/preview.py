@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
-from logctl.admin.changes.consequence import Consequence, Severity
+from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -20,6 +20,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import with_units
+from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
 from logctl.admin.wording import counted, listed
 
@@ -52,13 +53,16 @@ _SIGNS: Final = {"+": LineRole.ADDED, "-": LineRole.REMOVED, "~": LineRole.CHANG
 
 class PreviewLine(NamedTuple):
     """One line of a preview. `lead` stands before the text, and a wrapped text continues below its own start. `mark`
-    follows the text, in the colour of `risk`."""
+    follows the text, in the colour of `risk`. `chart`: returns the lines that a terminal shows above the text, for a
+    width and whether only ASCII can be shown. `is_charted`: a terminal leaves the line out, as a chart replaces it."""
 
     text: str
     role: LineRole = LineRole.PLAIN
     lead: str = ""
     mark: str = ""
     risk: Risk = Risk.SAFE
+    chart: Callable[[int, bool], list[str]] | None = None
+    is_charted: bool = False
 
 
 class Preview(NamedTuple):
@@ -102,10 +106,22 @@ class Preview(NamedTuple):
         return lines_text([PreviewLine(self.title), PreviewLine(self.verdict)], width)
 
 
+def with_charts(lines: Iterable[PreviewLine], width: int, is_ascii: bool = False) -> Iterator[PreviewLine]:
+    """Yield the lines as a terminal of this width shows them."""
+    for line in lines:
+        if line.chart:
+            *rows, legend = line.chart(width - len(line.lead), is_ascii)
+            yield PreviewLine("")
+            yield from (PreviewLine(row, lead=line.lead) for row in rows)
+            yield PreviewLine(legend, LineRole.ASIDE, line.lead)
+        if not line.is_charted:
+            yield line
+
+
 def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: str = "") -> str:
     """Return the lines as text. Advice and lines of files are never wrapped, so that they can be copied."""
     pieces = []
-    for line in lines:
+    for line in lines if width is None else with_charts(lines, width - len(indent) - 1, shows_only_ascii()):
         lead, text = indent + neutral(line.lead), neutral(line.text + line.mark)
         if width is None or line.role not in (LineRole.PLAIN, LineRole.WARNING) or len(lead + text) <= width:
             pieces.append(lead + text)
@@ -180,7 +196,10 @@ def consequence_lines(
 ) -> list[PreviewLine]:
     """Return the warnings, then the labelled rows, then the other notes; each sentence once. `more`: the hint below a
     list that was cut; None cuts nothing."""
-    entries = {(entry.label, entry.message): entry for entry in consequences}
+    entries = {
+        (entry.label, entry.message, entry.kind == BROKER_CHART and index): entry  # each move has its own chart
+        for index, entry in enumerate(consequences)
+    }
     unstated = unstated_warnings(warnings, entries.values())
     others = [Consequence("", Severity.WARNING, text) for text in (merged_by_partition(unstated) if more else unstated)]
     groups: dict[tuple[int, str], list[Consequence]] = {}
@@ -195,11 +214,20 @@ def consequence_lines(
         for index, entry in enumerate(shown):
             is_warning = entry.severity is Severity.WARNING
             lead = ("! " if is_warning else "  ") + ("" if index else label).ljust(len(blank) - 2)
-            lines.append(PreviewLine(entry.message, LineRole.WARNING if is_warning else LineRole.PLAIN, lead))
+            line = PreviewLine(entry.message, LineRole.WARNING if is_warning else LineRole.PLAIN, lead)
+            lines.append(_with_chart(line, entry, is_verbose=more is None))
             if entry.advice and entry.advice != next((later.advice for later in shown[index + 1 : index + 2]), ""):
                 lines.append(PreviewLine(entry.advice, LineRole.ASIDE, blank))
         lines += _rest(len(members) - len(shown), ("warning", "row", "note")[rank], more, blank)
     return lines
+
+
+def _with_chart(line: PreviewLine, entry: Consequence, *, is_verbose: bool) -> PreviewLine:
+    if entry.kind != BROKER_CHART:
+        return line._replace(is_charted=entry.kind == BROKER_LOAD and not is_verbose)
+    from logctl.admin.moves.load_chart import load_chart
+
+    return line._replace(chart=partial(load_chart, entry.fields["brokers"], shows_all=is_verbose))
 
 
 def warning_sentences(plan: Plan) -> list[str]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import shutil
-import sys
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
@@ -18,8 +18,7 @@ _STYLES: Final = {"title": "1", "axis": "2", "gap": "2", "mark": "1;31", "lag": 
 def picture_text(picture: Picture) -> str:
     width, height = shutil.get_terminal_size()
     styles = {} if os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb" else _STYLES
-    # Python writes UTF-8 in the C locale too.
-    is_ascii = "utf" not in (sys.stdout.encoding or "").lower() or os.environ.get("LC_ALL") in ("C", "POSIX")
+    is_ascii = shows_only_ascii()
 
     def styled(text: str, role: str) -> str:
         return f"\x1b[{styles[role]}m{neutral(text)}\x1b[0m" if role in styles else neutral(text)

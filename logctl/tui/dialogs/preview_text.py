@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from rich.cells import cell_len
 
-from logctl.admin.changes.preview import LineRole, Preview, PreviewLine
+from logctl.admin.changes.preview import LineRole, Preview, PreviewLine, with_charts
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.short_names import NAME_TITLES, NameRoom, numbered, short_names
@@ -33,7 +33,7 @@ _ROLES: Final = {
 def styled_lines(lines: Iterable[PreviewLine], width: int, advice: Callable[[str], str] = str) -> list[Line]:
     """Return the lines in colours, each wrapped below the start of its text. `advice` names the cluster in commands."""
     styled: list[Line] = []
-    for line in lines:
+    for line in with_charts(lines, width):
         role = _ROLES[line.role]
         spans = [(line.lead, role or MUTED), (advice(line.text), role), (line.mark, RISK_ROLES[line.risk])]
         styled += wrapped([span for span in spans if span[0]], width, min(len(line.lead), width // 2) or 4)
