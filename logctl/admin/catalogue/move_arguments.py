@@ -30,7 +30,7 @@ PerBroker = Annotated[int, Argument("Let each broker send or receive at most N p
 Tolerance = Annotated[
     int,
     Argument(
-        "Percentage by which a broker's bytes, replicas, write rate or leaders may differ from an even share.",
+        "Percentage by which a broker's bytes, replicas, write rate or leaders may differ from its share.",
         "PERCENT",
     ),
 ]

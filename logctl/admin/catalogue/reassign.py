@@ -40,6 +40,7 @@ _PACE: Final = ("throttle", "per_broker", "batch")
 _GOAL: Final = (
     "topic", "topics_matching", "to_brokers",
     "balance", "drain", "replace", "replication_factor", "repair_racks", "leaders", "tolerance", "pin", "exclude",
+    "rates_over",
 )  # fmt: skip
 _OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"}
 
@@ -107,8 +108,9 @@ def show(
 def _report(session: Session, arguments: dict[str, Any], save: str | None) -> View:
     from shlex import quote
 
-    from logctl.admin.changes.snapshot import observe
+    from logctl.admin.changes.snapshot import SnapshotRequest, merged, observe
     from logctl.admin.moves.continuation import ContinuableMoves
+    from logctl.admin.moves.facts import past_rates
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
     from logctl.admin.topics.matching import MatchingChange
@@ -126,7 +128,8 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     operation = moves.operation
     assert isinstance(operation, Reassign)
     operation.check()
-    schedule, report = operation.scheduled(observe(session, operation.wants()))
+    rates = SnapshotRequest(resources=(past_rates(operation.goal.rates_ms if operation.goal else None),))
+    schedule, report = operation.scheduled(observe(session, merged([operation.wants(), rates])))
     if save is not None:
         write_reassignment(save, schedule.moves)
         pace = f"--throttle {quote(arguments['throttle'])}"
@@ -137,7 +140,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
         session.front_end.note(
             f"the reassignment plan was saved, but not started; next: logctl reassign execute {quote(save)} {pace}"
         )
-    return PLANNED.view([report], cluster_id=session.cluster.cluster_id)
+    return PLANNED.view([report], cluster_id=session.cluster.cluster_id)._replace(footnotes=report["notes"])
 
 
 @read(PROGRESS, example="--watch 5s", watch=Repeat(until=lambda view: view.outcome != "pending"))
@@ -221,8 +224,13 @@ def execute(
         Literal["bytes", "replicas", "rate", "bytes,rate"] | None,
         Argument(
             "Spread each topic's replicas evenly, then balance the brokers by bytes, replica count or write rate. "
-            "'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced."
+            "'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced. "
+            "A broker's share of the bytes follows its disk capacity."
         ),
+    ] = None,
+    rates_over: Annotated[
+        str | None,
+        Argument("Balance by the mean rates of this past period, such as 15m or 24h. Default: 1h.", "DURATION"),
     ] = None,
     drain: Annotated[tuple[str, ...], Argument("Move all replicas off this broker.", "BROKER")] = (),
     replace: Annotated[
@@ -259,6 +267,7 @@ def execute(
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import read_reassignment
     from logctl.admin.topics.matching import for_topics
+    from logctl.common.durations import parse_duration_s
 
     limits = pace_of(throttle, batch, per_broker, allow)
 
@@ -278,6 +287,7 @@ def execute(
             tolerance_percent=tolerance,
             pinned=pin,
             excluded=_brokers(exclude, "--exclude"),
+            rates_ms=None if rates_over is None else round(parse_duration_s(rates_over) * 1000),
         )
         if file is None:
             return ContinuableMoves(Reassign(goal, limits))

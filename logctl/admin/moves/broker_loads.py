@@ -1,4 +1,4 @@
-"""The replicas, leaders, bytes and write rate of each broker, before and after moves."""
+"""The replicas, leaders, bytes, disk usage and traffic of each broker, before and after moves."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.moves.capacities import used_shares
 from logctl.admin.moves.facts import facts_of, racks_of
 from logctl.admin.moves.held import HeldPartition
 from logctl.admin.moves.plan_listing import BrokerBeforeAfter
@@ -17,16 +18,20 @@ def brokers_before_after(
 ) -> list[BrokerBeforeAfter]:
     """Return the figures of each broker. `after`: the new replicas of the partitions that move."""
     facts = facts_of(snapshot)
-    replicas, leaders, sizes, rates = (Counter[tuple[int, str]]() for _ in range(4))
+    replicas, leaders, sizes, rates, led = (Counter[tuple[int, str]]() for _ in range(5))
+    writes = facts.mean_write_rates or facts.write_rates
     for one in partitions:
-        size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
+        size, rate = facts.sizes.get(one.place, 0), writes.get(one.place, 0)
         for when, brokers in (("before", one.settled), ("after", after.get(one.place, one.target))):
             leaders[brokers[0], when] += 1
+            led[brokers[0], when] += rate + facts.read_rates.get(one.place, 0)
             for broker in brokers:
                 replicas[broker, when] += 1
                 sizes[broker, when] += size
                 rates[broker, when] += rate
     running, racks = snapshot.brokers, racks_of(snapshot)
+    growth = {broker: sizes[broker, "after"] - sizes[broker, "before"] for broker in running}
+    disk_before, disk_after = used_shares(facts.log_dirs, running, {}), used_shares(facts.log_dirs, running, growth)
     return [
         {
             "id": broker,
@@ -37,8 +42,12 @@ def brokers_before_after(
             "leaders_after": leaders[broker, "after"],
             "bytes_before": sizes[broker, "before"],
             "bytes_after": sizes[broker, "after"],
-            "bytes_per_second_before": rates[broker, "before"] if facts.write_rates else None,
-            "bytes_per_second_after": rates[broker, "after"] if facts.write_rates else None,
+            "bytes_per_second_before": rates[broker, "before"] if writes else None,
+            "bytes_per_second_after": rates[broker, "after"] if writes else None,
+            "led_bytes_per_second_before": led[broker, "before"] if writes else None,
+            "led_bytes_per_second_after": led[broker, "after"] if writes else None,
+            "disk_share_before": disk_before.get(broker),
+            "disk_share_after": disk_after.get(broker),
         }
         for broker in sorted({*running, *(broker for broker, _ in replicas)})
     ]

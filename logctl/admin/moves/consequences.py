@@ -7,13 +7,13 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, duration_s
-from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only
+from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, note, notes_only
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
 from logctl.admin.moves.broker_loads import brokers_before_after
-from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr
+from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, facts_of, past_rates, with_min_isr
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.journalled import grid_moves
@@ -37,8 +37,7 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield _copies([[ReplicaMove(*move, leader=-1) for move in planned]], None, ())
         return
     topics = tuple(by_topic(move.place for move in planned))
-    lists_brokers = len(topics) > 1 or len(planned) > _FEW_PARTITIONS
-    snapshot = observe(session, SnapshotRequest(None if lists_brokers else topics, resources=(MOVES, DISKS, MIN_ISR)))
+    snapshot = observe(session, SnapshotRequest(topics, resources=(MOVES, DISKS, MIN_ISR)))
     facts, partitions = facts_of(snapshot), every_partition(snapshot, snapshot.states.get(MOVES) or {})
     present = {partition.place: partition for partition in partitions}
     changing = {change.resource for change in plan.changes}
@@ -60,9 +59,24 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
     unsized = {place for place in moves.keys() & present.keys() if place not in facts.sizes}
     yield _copies(waves, steps[0].get("throttle"), unsized)
     yield from of_disks([*moves.values()], facts)
-    if lists_brokers:
-        after_moves = {place: move.after for place, move in moves.items()}
-        yield from _broker_loads(brokers_before_after(snapshot, partitions, after_moves), has_sizes=bool(facts.sizes))
+
+
+@notes_only
+def of_broker_loads(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the load of each broker before and after the moves, and the source of the rates."""
+    after = {move.place: move.after for move in grid_moves(plan)}
+    if not after:
+        return
+    period_ms = next((step.arguments["rates_ms"] for step in plan.steps if "rates_ms" in step.arguments), None)
+    rates = (WRITE_RATES, past_rates(period_ms)) if period_ms else (past_rates(),)
+    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS, *rates)))
+    facts, partitions = facts_of(snapshot), every_partition(snapshot, snapshot.states.get(MOVES) or {})
+    brokers = brokers_before_after(snapshot, partitions, after)
+    if len(by_topic(after)) > 1 or len(after) > _FEW_PARTITIONS:
+        yield from _broker_loads(brokers, has_sizes=bool(facts.sizes))
+    source, *caveats = facts.rate_notes or ("rates are unknown, because the cluster reports no partition sizes",)
+    yield note(BROKER_CHART, source, brokers=brokers)
+    yield from (note("rates-incomplete", caveat) for caveat in caveats)
 
 
 def _copies(
@@ -106,7 +120,7 @@ def _broker_loads(brokers: Iterable[Mapping[str, Any]], *, has_sizes: bool) -> I
         if any(before != after for _, _, before, after in pairs):
             message = ", ".join(f"{name} {text(before)} -> {text(after)}" for name, text, before, after in pairs)
             fields["broker"] = broker["id"]
-            yield Consequence("broker-load", Severity.NOTE, message, fields, label=f"Broker {broker['id']}")
+            yield Consequence(BROKER_LOAD, Severity.NOTE, message, fields, label=f"Broker {broker['id']}")
 
 
 @notes_only

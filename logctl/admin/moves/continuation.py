@@ -19,7 +19,7 @@ from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.journalled import reassignments_of
 from logctl.admin.moves.leftovers import claims_in
-from logctl.admin.moves.schedule import taking_over
+from logctl.admin.moves.schedule import taking_over, with_wave_arguments
 
 
 class ContinuableMoves(NamedTuple):
@@ -40,12 +40,8 @@ class ContinuableMoves(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         digest = _digest(self.request or self.operation, snapshot)
         repeated = [entry.claim for entry in claims_in(snapshot) if entry.foreign and _is_for(entry.foreign, digest)]
-        plan, mark = self.operation.plan(taking_over(repeated, snapshot)), {"request": digest}
-        steps = (
-            step._replace(arguments={**step.arguments, **mark}) if step.action == "replicas.move" else step
-            for step in plan.steps
-        )
-        return plan._replace(steps=tuple(steps))
+        plan = self.operation.plan(taking_over(repeated, snapshot))
+        return plan._replace(steps=with_wave_arguments(plan.steps, request=digest))
 
 
 class ContinuableRequest(NamedTuple):
@@ -65,7 +61,9 @@ class ContinuableRequest(NamedTuple):
 
 def _digest(request: Operation | Unresolved, snapshot: Snapshot) -> str:
     topics = sorted((name, len(topic.partitions)) for name, topic in snapshot.topics.items())
-    return sha256(repr((request, sorted(snapshot.brokers), topics)).encode()).hexdigest()[:16]
+    # Plans of release 0.5 have the digest of a goal without this field.
+    text = repr((request, sorted(snapshot.brokers), topics)).replace(", rates_ms=None", "")
+    return sha256(text.encode()).hexdigest()[:16]
 
 
 def _interrupted_plan(session: Session, request: Operation | Unresolved) -> JournalledPlan | None:

@@ -27,16 +27,20 @@ from logctl.common.errors import LogctlError
 DISKS: Final = Resource("move-facts", "disks")
 WRITE_RATES: Final = Resource("move-facts", "write rates")
 MIN_ISR: Final = Resource("move-facts", "min.insync.replicas")
+_PAST_RATES: Final = "rates over ms "
 
+RATES_PERIOD_MS: Final = 3_600_000
 RESERVE_PERCENT: Final = 10
 """Of a volume; no move is planned into it."""
 _SAMPLE_S: Final = 2.0
+_PAST_RATES_S: Final = 30.0
 _SAME_VOLUME_BYTES: Final = 64 << 20
 
 
 class MoveFacts(NamedTuple):
-    """`sizes`: of the largest replica of each partition. `write_rates`: in bytes a second. `fenced_racks`: the racks of
-    brokers that are down, where the cluster reports them. The obstacles say why no user can move or throttle here."""
+    """`sizes`: of the largest replica of each partition. `write_rates`: the present bytes a second, for throttles.
+    `mean_write_rates`, `read_rates` and `rate_notes`: see `PastTraffic`. `fenced_racks`: the racks of brokers that are
+    down, where the cluster reports them. The obstacles say why no user can move or throttle here."""
 
     log_dirs: tuple[BrokerLogDir, ...] = ()
     sizes: Mapping[TopicPartition, int] = MappingProxyType({})
@@ -45,6 +49,9 @@ class MoveFacts(NamedTuple):
     fenced_racks: Mapping[int, str | None] = MappingProxyType({})
     move_obstacle: str = ""
     throttle_obstacle: str = ""
+    mean_write_rates: Mapping[TopicPartition, int] = MappingProxyType({})
+    read_rates: Mapping[TopicPartition, int] = MappingProxyType({})
+    rate_notes: tuple[str, ...] = ()
 
     @property
     def closed_brokers(self) -> frozenset[int]:
@@ -52,10 +59,16 @@ class MoveFacts(NamedTuple):
         return frozenset(one.broker for one in self.log_dirs) - {one.broker for one in self.log_dirs if is_open(one)}
 
 
+def past_rates(period_ms: int | None = None) -> Resource:
+    """Return the resource for the mean rates of a period that ends now."""
+    return Resource(DISKS.kind, f"{_PAST_RATES}{period_ms or RATES_PERIOD_MS}")
+
+
 def facts_of(snapshot: Snapshot) -> MoveFacts:
     fields: dict[str, Any] = {}
-    for resource in (DISKS, WRITE_RATES, MIN_ISR):
-        fields |= snapshot.states.get(resource) or {}
+    for resource, state in snapshot.states.items():
+        if resource.kind == DISKS.kind:
+            fields |= state or {}
     return MoveFacts(**fields)
 
 
@@ -119,7 +132,7 @@ def present_room_bytes(cluster: Cluster, deadline: Deadline) -> dict[int, int]:
 
 
 def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Fields of MoveFacts. Write rates are the growth of logs between two looks."""
+    """Read fields of MoveFacts. The present write rates are the growth of logs between two looks."""
     cluster, deadline = session.cluster, session.deadline
     log_dirs = reported_log_dirs(cluster, deadline)
     disks: dict[str, Any] = {"log_dirs": log_dirs, "sizes": (sizes := _sizes(log_dirs))}
@@ -129,6 +142,7 @@ def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
     seen = ObservedStates({DISKS.name: disks}, {})
     if any(broker.rack is not None for broker in cluster.brokers.values()):
         disks["fenced_racks"] = _fenced_racks(cluster, deadline)
+    rates: dict[TopicPartition, int] = {}
     if WRITE_RATES.name in names and log_dirs:
         began_s = time.monotonic()
         deadline.extend(_SAMPLE_S)
@@ -136,6 +150,15 @@ def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
         later, took_s = _sizes(reported_log_dirs(cluster, deadline)), time.monotonic() - began_s
         rates = {place: max(0, round((size - sizes.get(place, size)) / took_s)) for place, size in later.items()}
         seen.states[WRITE_RATES.name] = {"write_rates": rates}
+        sizes = sizes | later
+    for name in names:
+        if name.startswith(_PAST_RATES) and sizes:
+            from logctl.admin.moves.traffic import past_traffic
+
+            patience = deadline.at_least(_PAST_RATES_S)
+            writes, reads, notes = past_traffic(cluster, sizes, rates, int(name.removeprefix(_PAST_RATES)), patience)
+            deadline.extend(patience.elapsed_s)
+            seen.states[name] = {"mean_write_rates": writes, "read_rates": reads, "rate_notes": notes}
     if MIN_ISR.name in names:
         seen.states[MIN_ISR.name] = {"min_isr": min_isr_for_checks(cluster, cluster.topic_ids, deadline)}
     return seen

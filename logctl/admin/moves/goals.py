@@ -9,6 +9,8 @@ from typing import Final, NamedTuple
 from logctl.admin.balance.layout import BalanceGoal, Measure, PlacedPartition
 from logctl.admin.balance.planner import BalancedReplicas, balance
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.listings.units import count_text, rate_text, size_text
+from logctl.admin.moves.capacities import Capacities, capacities_of
 from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_unknown
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
@@ -32,10 +34,22 @@ def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:
     )
 
 
+def missed_warnings(planned: BalancedReplicas) -> tuple[str, ...]:
+    """Return a sentence for each goal that a plan does not reach."""
+    sentences = []
+    for measure, broker, load, share, obstacle in planned.missed:
+        text = size_text if measure == "bytes" else count_text if measure in ("replicas", "leaders") else rate_text
+        sentences.append(
+            f"the balance of {'writes' if measure == 'rate' else measure} is not reached: broker {broker} has "
+            f"{text(load)} for a share of {text(share)}; {obstacle}"
+        )
+    return tuple(sentences)
+
+
 class MoveGoal(NamedTuple):
     """See BalanceGoal. `factors`: replication factors by topic. `pinned`: names and shell patterns of topics that stay
     where they are. `topics`: names and patterns of the only topics that count and move. `to_brokers`: the brokers over
-    which the replicas and leaders of these topics are spread."""
+    which the replicas and leaders of these topics are spread. `rates_ms`: the period of the rates, if one was named."""
 
     by: Measure | None = None
     drain: tuple[int, ...] = ()
@@ -50,6 +64,11 @@ class MoveGoal(NamedTuple):
     then_by: Measure | None = None
     topics: tuple[str, ...] = ()
     to_brokers: tuple[int, ...] = ()
+    rates_ms: int | None = None
+
+    @property
+    def has_rates(self) -> bool:
+        return "rate" in (self.by, self.then_by)
 
     @property
     def title(self) -> str:
@@ -89,6 +108,13 @@ class MoveGoal(NamedTuple):
                 f"broker {twice[0]} is named twice in --drain, --replace or --exclude",
                 "name each broker only once in --drain, --replace and --exclude",
             )
+        if self.rates_ms is not None and not self.has_rates:
+            raise UsageError(
+                "--rates-over has no effect on a goal without rates",
+                "add --balance rate or --balance bytes,rate, or leave out --rates-over",
+            )
+        if self.rates_ms is not None and not 10_000 <= self.rates_ms <= 365 * 86_400_000:
+            raise UsageError("--rates-over must be from 10s to 365d", "for example, use --rates-over 24h")
         self._check_selection()
         for name, factor in self.factors.items():
             if name != SELECTED:
@@ -136,6 +162,12 @@ class MoveGoal(NamedTuple):
         shared = dict.fromkeys(self.selected(snapshot), self.factors[SELECTED]) if SELECTED in self.factors else {}
         return shared | {name: factor for name, factor in self.factors.items() if name != SELECTED}
 
+    def capacities(self, snapshot: Snapshot) -> Capacities:
+        """Return the capacities that the shares follow. --to-brokers alone asks for an even spread."""
+        if self.to_brokers and self.by is None:
+            return Capacities({})
+        return capacities_of(facts_of(snapshot).log_dirs, snapshot.brokers, {*self.drain, *self.replace})
+
     def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
         """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
         partitions, facts = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot)
@@ -174,7 +206,10 @@ class MoveGoal(NamedTuple):
             self.fill,
             then_by=self.then_by,
             fenced_racks=facts.fenced_racks,
+            capacities=self.capacities(snapshot).by_broker,
         )
+        if not self.has_rates:  # they were read only for the report
+            facts = facts._replace(mean_write_rates={}, read_rates={})
         placed = (_placed(one, facts, factors.get(one.place[0], 0), one.place[0] in pinned) for one in partitions)
         found = balance(placed, goal)
         wanted = {one.place: one.target for one in affected if one.is_moving} | found.moved
@@ -219,6 +254,15 @@ class MoveGoal(NamedTuple):
 
 
 def _placed(one: HeldPartition, facts: MoveFacts, factor: int, is_pinned: bool) -> PlacedPartition:
-    size_bytes, bytes_per_s = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
+    size_bytes, bytes_per_s = facts.sizes.get(one.place, 0), facts.mean_write_rates.get(one.place, 0)
     is_fixed = is_pinned or one.partition.leader is None
-    return PlacedPartition(one.place, one.target, size_bytes, is_fixed, bytes_per_s, factor, one.lagging)
+    return PlacedPartition(
+        one.place,
+        one.target,
+        size_bytes,
+        is_fixed,
+        bytes_per_s,
+        factor,
+        one.lagging,
+        facts.read_rates.get(one.place, 0),
+    )

@@ -4,7 +4,7 @@ from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.moves.cancel import cancel, observe_move
-from logctl.admin.moves.consequences import of_cancelled_moves, of_log_dir_moves, of_moved_replicas
+from logctl.admin.moves.consequences import of_broker_loads, of_cancelled_moves, of_log_dir_moves, of_moved_replicas
 from logctl.admin.moves.destinations import refuse_stopped_destinations
 from logctl.admin.moves.journalled import grid_table
 from logctl.admin.moves.log_dir_moves import move_to_log_dirs, observe_replica_dirs
@@ -15,7 +15,7 @@ REPLICAS_KIND: Final = ResourceKind(
     "replicas",
     actions=(move_replicas,),
     observe=observe_replicas,
-    consequences=(of_moved_replicas,),
+    consequences=(of_moved_replicas, of_broker_loads),
     check_stored_steps=refuse_stopped_destinations,
     preview_table=grid_table,
     shown_by="partition list",

@@ -8,9 +8,11 @@ from typing import Annotated, Any, Final, TypedDict
 from logctl.admin.changes.consequence import ListedConsequence, consequences_cell
 from logctl.admin.listings.columns import Column, count, duration, plain, rate, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
+from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
 from logctl.admin.moves.grid import GridMove, replica_grid
+from logctl.admin.moves.load_chart import CHART_ROWS, load_chart
 from logctl.admin.wording import counted
 
 _GRID_ROWS: Final = 20
@@ -29,6 +31,12 @@ class BrokerBeforeAfter(TypedDict):
         int | None, "the broker's write rate before the reassignment, in bytes per second; null: not measured"
     ]
     bytes_per_second_after: int | None
+    led_bytes_per_second_before: Annotated[
+        int | None, "writes and reads of the partitions with this broker as preferred leader; null: not measured"
+    ]
+    led_bytes_per_second_after: int | None
+    disk_share_before: Annotated[float | None, "the used part of the broker's volumes, from 0 to 1; null: not reported"]
+    disk_share_after: float | None
 
 
 class ListedGate(TypedDict):
@@ -73,6 +81,7 @@ class ListedReassignmentPlan(TypedDict):
     ]
     consequences: Annotated[list[ListedConsequence], "what the moves mean for replication factors, racks and disks"]
     moves: list[PlannedReplicas]
+    notes: Annotated[list[str], "how the shares and rates were found, and what they leave out"]
 
 
 def _spread_text(topic: ListedUnevenTopic | None) -> str:
@@ -138,6 +147,18 @@ def _headline(plan: Mapping[str, Any]) -> str:
     return "".join(f"{neutral(line)}\n" for line in (*_totals(plan), *gates, *grid))
 
 
+def _chart(plan: Mapping[str, Any]) -> str:
+    from shutil import get_terminal_size
+
+    lines = load_chart(plan["brokers"], get_terminal_size().columns - 1, shows_only_ascii())
+    return "\n" * (not plan["moves"]) + "\n".join(lines) + "\n\n"
+
+
+def _without_table(plan: Mapping[str, Any]) -> str | None:
+    has_many = len(plan["brokers"]) > CHART_ROWS
+    return f"{_headline(plan)}{_chart(plan)}-o wide lists every broker\n" if has_many else None
+
+
 def _change(field: str, text: Callable[[int], str]) -> Column:
     def cell(broker: Mapping[str, Any]) -> str:
         return f"{text(broker[f'{field}_before'])} -> {text(broker[f'{field}_after'])}"
@@ -180,7 +201,7 @@ PLANNED = Listing(
     "plans",
     ListedReassignmentPlan,
     (plain("BROKER", "id", number=True), plain("RACK", "rack"), *_CHANGES, *_BEFORE),
-    Nested("brokers", "PLAN", _headline, _OF_PLAN),
+    Nested("brokers", "PLAN", _headline, _OF_PLAN, details=_chart, brief=_without_table),
     OfCluster,
 )
 

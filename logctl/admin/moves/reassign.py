@@ -9,8 +9,8 @@ from logctl.admin.changes.operation import Operation, Plan, Step, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import skipped_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.facts import WRITE_RATES, facts_of
-from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
+from logctl.admin.moves.facts import RATES_PERIOD_MS, WRITE_RATES, facts_of, past_rates
+from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
 from logctl.admin.moves.held import chosen_partitions, refuse_unknown
 from logctl.admin.moves.journalled import find_reassignment
 from logctl.admin.moves.leftovers import foreign_throttle_warnings
@@ -19,7 +19,7 @@ from logctl.admin.moves.log_dir_moves import moves_in_file
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
 from logctl.admin.moves.reassignments import TargetReplicas, deleted_partitions, targets_in
 from logctl.admin.moves.report import assessed_risks, report_of
-from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule
+from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule, with_wave_arguments
 from logctl.client.positions import by_topic
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -38,7 +38,7 @@ class Reassign(NamedTuple):
             self.goal.check()
 
     def wants(self) -> SnapshotRequest:
-        rates = (WRITE_RATES,) if self.goal is not None and "rate" in (self.goal.by, self.goal.then_by) else ()
+        rates = (WRITE_RATES, past_rates(self.goal.rates_ms)) if self.goal and self.goal.has_rates else ()
         return SnapshotRequest(None, resources=(*resources_for(self.limits), *rates))
 
     def scheduled(self, snapshot: Snapshot) -> tuple[MoveSchedule, ListedReassignmentPlan]:
@@ -60,13 +60,16 @@ class Reassign(NamedTuple):
         if self.goal is not None:
             plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *plan.warnings))
         if not plan.steps:
-            warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"])))
+            warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"], *found.facts.rate_notes[1:])))
             return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)
         shown = {*plan.warnings, *assessed_risks(found)}
         report["risks"] = [risk for risk in report["risks"] if risk not in shown]
         factors = self.goal.factors_of(snapshot) if self.goal else {}
         steps = tuple(_with_factor_topics(step, factors) for step in plan.steps)
-        return plan._replace(steps=steps, summary=summary_lines(report) if found.waves else ())
+        if self.goal and self.goal.has_rates:
+            steps = with_wave_arguments(steps, rates_ms=self.goal.rates_ms or RATES_PERIOD_MS)
+        shares = self.goal.capacities(snapshot).notes if self.goal else ()
+        return plan._replace(steps=steps, summary=(*shares, *summary_lines(report)) if found.waves else ())
 
 
 def _with_factor_topics(step: Step, stated: Collection[str]) -> Step:
@@ -77,7 +80,7 @@ def _with_factor_topics(step: Step, stated: Collection[str]) -> Step:
 
 
 class FillNode(NamedTuple):
-    """Move replicas to the broker until it holds as many as the others do on average, with its part of each topic."""
+    """Move replicas to the broker until it holds its share of all replicas, with its part of each topic."""
 
     node_id: int
     pace: MoveLimits = MoveLimits()
@@ -97,17 +100,23 @@ class FillNode(NamedTuple):
                 f"broker {self.node_id} accepts no new replicas: its log directories are cordoned or offline",
                 f"run `logctl node undrain {self.node_id}` to lift the cordon and move replicas to the broker",
             )
-        title = f"give broker {self.node_id} an even share of the cluster's replicas, by count"
-        wanted, planned = MoveGoal("replicas", fill=self.node_id).targets(snapshot)
+        goal = MoveGoal("replicas", fill=self.node_id)
+        (wanted, planned), capacities = goal.targets(snapshot), goal.capacities(snapshot)
+        share, measure = ("its share", "disk capacity") if capacities.by_broker else ("an even share", "count")
+        title = f"give broker {self.node_id} {share} of the cluster's replicas, by {measure}"
+        missed = missed_warnings(planned)
         if not wanted:
+            state = "can take no more" if missed else f"already has {share}"
             return Plan(
                 title,
-                notes=(f"broker {self.node_id} already has an even share of the cluster's replicas",),
-                warnings=foreign_throttle_warnings(snapshot),
+                notes=(f"broker {self.node_id} {state} of the cluster's replicas",),
+                warnings=(*missed, *foreign_throttle_warnings(snapshot)),
                 cluster_id=snapshot.cluster_id,
             )
         plan = schedule(wanted, snapshot, self.pace).plan(title, elects=True)
-        return plan._replace(warnings=(*plan.warnings, *unevenness_warnings(planned.made_uneven)))
+        return plan._replace(
+            warnings=(*plan.warnings, *missed, *unevenness_warnings(planned.made_uneven)), summary=capacities.notes
+        )
 
 
 class RollBack(NamedTuple):

@@ -33,6 +33,7 @@ class MoveArguments(WaveOptions):
     later: NotRequired[list[int]]  # the bytes of later waves: in all, and on the busiest brokers
     request: NotRequired[str]  # see continuation.py
     factor_topics: NotRequired[list[str]]  # the topics whose new replication factor was asked for
+    rates_ms: NotRequired[int]  # the period of the rates that the plan balances, for its preview
 
 
 class TargetReplicas(NamedTuple):

@@ -17,7 +17,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.moves.broker_loads import brokers_before_after
 from logctl.admin.moves.facts import DISKS, facts_of, racks_of
 from logctl.admin.moves.gates import blocked_writes
-from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
+from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
 from logctl.admin.moves.held import every_partition, listed
 from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.outlook import of_disks, of_placement
@@ -60,6 +60,7 @@ def report_of(
             {"topic": topic, "partition": number, "replicas_before": [*before], "replicas_after": [*after]}
             for (topic, number), before, after, *_ in sorted(moves)
         ],
+        "notes": [*(goal.capacities(schedule.snapshot).notes if planned else ()), *schedule.facts.rate_notes],
     }
 
 
@@ -142,8 +143,10 @@ def assessed_risks(schedule: MoveSchedule) -> list[str]:
 
 
 def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str]:
-    risks, copying = [], {move.place: move for move in schedule.moves if move.adding}
-    if planned is not None and not planned.reached:
+    risks, copying = list[str](), {move.place: move for move in schedule.moves if move.adding}
+    if planned is not None and planned.missed:
+        risks += missed_warnings(planned)
+    elif planned is not None and not planned.reached:
         risks.append(
             "no replica assignment was found that balances every broker within --tolerance, given the partition sizes, "
             "racks, free disk space and topics that must stay evenly spread or must not move"

@@ -56,6 +56,14 @@ def taking_over(claims: Iterable[ThrottleClaim], snapshot: Snapshot) -> Snapshot
     return snapshot._replace(states={**snapshot.states, _TAKEN_OVER: places})
 
 
+def with_wave_arguments(steps: Iterable[Step], **added: object) -> tuple[Step, ...]:
+    """Return the steps with further arguments for those that move replicas."""
+    return tuple(
+        step._replace(arguments={**step.arguments, **added}) if step.action == move_replicas.name else step
+        for step in steps
+    )
+
+
 def wave_sentence(wave: Wave) -> str:
     names = listed(place_text(move.place) for move in wave)
     if len(wave) > 4 or (len(wave) > 1 and len(names) > _NAMES_CELLS_MAX):

@@ -114,7 +114,8 @@ class Decommission(NamedTuple):
             notes = () if self.is_listed else (self._nothing(snapshot),)
             return Plan(title, notes=notes, warnings=parts[0].warnings, cluster_id=snapshot.cluster_id)
         resources = tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
+        wants = SnapshotRequest(resources=resources)
+        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, wants, parts[0].summary)
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
         if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot, {}):
@@ -147,12 +148,15 @@ class Decommission(NamedTuple):
                 f"node {self.node_id} holds {summary(mine)}",
                 "add --drain to move the replicas to the remaining brokers first",
             )
-        targets, planned = MoveGoal(drain=(self.node_id,)).targets(snapshot) if mine else ([], None)
+        goal = MoveGoal(drain=(self.node_id,))
+        targets, planned = goal.targets(snapshot) if mine else ([], None)
         found = schedule(targets, snapshot, self.pace)
-        elects = any(move.before[0] not in (self.node_id, move.after[0]) for move in found.moves)
+        elects = any(move.before[0] != move.after[0] and move.leader != self.node_id for move in found.moves)
         plan = found.plan("", self._sentence, elects=elects)
         uneven = unevenness_warnings(planned.made_uneven) if planned else ()
-        return _Part(plan.changes, plan.steps, (*plan.warnings, *uneven))
+        return _Part(
+            plan.changes, plan.steps, (*plan.warnings, *uneven), goal.capacities(snapshot).notes if mine else ()
+        )
 
     def _sentence(self, wave: Wave) -> str:
         leaving = [move for move in wave if self.node_id in move.before]
@@ -264,6 +268,7 @@ class _Part(NamedTuple):
     changes: tuple[Change, ...] = ()
     steps: tuple[Step, ...] = ()
     warnings: tuple[str, ...] = ()
+    summary: tuple[str, ...] = ()
 
 
 def _broker(node_id: int) -> Resource:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, unknown
+from logctl.admin.changes.consequence import Consequence, note, unknown
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.consequences.assessment import consequences_of
@@ -61,6 +61,8 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
 def _assessed(plan: Plan, earlier_changes: list[Change], session: Session) -> tuple[Consequence, ...]:
     """Return a step's consequences. Dead letters need several settings, which earlier steps may have made."""
     consequences = consequences_of(plan, session)
+    if any(step.action == "replicas.move" for step in plan.steps):  # the summary has the shares and the missed goals
+        consequences += tuple(note("balance", line) for line in plan.summary)
     others = [entry for entry in consequences if entry.kind != DEAD_LETTERS_DROPPED]
     if earlier_changes and len(others) < len(consequences):
         with suppress(LogctlError):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Literal
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
 from logctl.api.results import Rows
-from logctl.api.values import OMITTED, File, Names, Numbers, Size
+from logctl.api.values import OMITTED, Duration, File, Names, Numbers, Size
 
 if TYPE_CHECKING:
     from logctl.api import rows
@@ -24,6 +24,7 @@ class ReassignCommands(Commands):
         topics_matching: Names = OMITTED,
         to_brokers: Numbers = OMITTED,
         balance: Literal["bytes", "replicas", "rate", "bytes,rate"] | None = None,
+        rates_over: Duration | None = None,
         drain: Numbers = OMITTED,
         replace: Mapping[int, int] = OMITTED,
         replication_factor: int | Mapping[str, int] = OMITTED,
@@ -47,14 +48,15 @@ class ReassignCommands(Commands):
             to_brokers: Spread the replicas and leaders of the selected topics evenly over these brokers, such as 4,5,6,
                 and over their racks. The replication factor stays.
             balance: Spread each topic's replicas evenly, then balance the brokers by bytes, replica count or write
-                rate. 'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced.
+                rate. 'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced. A
+                broker's share of the bytes follows its disk capacity.
+            rates_over: Balance by the mean rates of this past period, such as 15m or 24h. Default: 1h.
             drain: Move all replicas off this broker.
             replace: Move all replicas of BROKER, which may be down, to NEW-BROKER.
             replication_factor: Change the replication factor of TOPIC, or of the selected topics, to N.
             repair_racks: Spread each partition's replicas evenly across racks.
             leaders: Balance preferred leaders over the brokers: per topic, then in total.
-            tolerance: Percentage by which a broker's bytes, replicas, write rate or leaders may differ from an even
-                share.
+            tolerance: Percentage by which a broker's bytes, replicas, write rate or leaders may differ from its share.
             pin: Do not move replicas of this topic: a name or a shell pattern.
             exclude: Move no replica to or from this broker.
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
@@ -132,6 +134,7 @@ class ReassignCommands(Commands):
         topics_matching: Names = OMITTED,
         to_brokers: Numbers = OMITTED,
         balance: Literal["bytes", "replicas", "rate", "bytes,rate"] | None = None,
+        rates_over: Duration | None = None,
         drain: Numbers = OMITTED,
         replace: Mapping[int, int] = OMITTED,
         replication_factor: int | Mapping[str, int] = OMITTED,
@@ -156,14 +159,15 @@ class ReassignCommands(Commands):
             to_brokers: Spread the replicas and leaders of the selected topics evenly over these brokers, such as 4,5,6,
                 and over their racks. The replication factor stays.
             balance: Spread each topic's replicas evenly, then balance the brokers by bytes, replica count or write
-                rate. 'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced.
+                rate. 'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced. A
+                broker's share of the bytes follows its disk capacity.
+            rates_over: Balance by the mean rates of this past period, such as 15m or 24h. Default: 1h.
             drain: Move all replicas off this broker.
             replace: Move all replicas of BROKER, which may be down, to NEW-BROKER.
             replication_factor: Change the replication factor of TOPIC, or of the selected topics, to N.
             repair_racks: Spread each partition's replicas evenly across racks.
             leaders: Balance preferred leaders over the brokers: per topic, then in total.
-            tolerance: Percentage by which a broker's bytes, replicas, write rate or leaders may differ from an even
-                share.
+            tolerance: Percentage by which a broker's bytes, replicas, write rate or leaders may differ from its share.
             pin: Do not move replicas of this topic: a name or a shell pattern.
             exclude: Move no replica to or from this broker.
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.

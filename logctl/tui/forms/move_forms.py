@@ -61,7 +61,7 @@ class _GridForm(HandMadeForm):
     """A form whose effect ends with the grid of partitions by brokers."""
 
     effect_height = 6
-    left_out = ("racks", "fullest-disk", "broker-load")
+    left_out = ("racks", "fullest-disk", "broker-load", "broker-chart", "rates-incomplete")
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
         from logctl.admin.moves.journalled import grid_moves
@@ -146,7 +146,8 @@ class RebalanceForm(_GridForm):
         self.title, self.first_field = "Balance or drain brokers", "goal"
         by = given.get("balance") if given.get("balance") in _GOALS else "leaders" if given.get("leaders") else "bytes"
         goal = "drain" if self._given_brokers or ("drain" in given and "balance" not in given) else "balance"
-        return {"goal": goal, "by": by, "drain": self._given_brokers, "throttle": text_or_none(given.get("throttle"))}
+        texts = {name: text_or_none(given.get(name)) for name in ("rates_over", "throttle")}
+        return {"goal": goal, "by": by, "drain": self._given_brokers, **texts}
 
     def lookups(self) -> Mapping[str, Callable[[Session], Any]]:
         return {"node": partial(list_names, "node")}
@@ -168,12 +169,21 @@ class RebalanceForm(_GridForm):
                 _GOALS,
                 is_hidden=drains,
             ),
+            FormField(
+                "rates_over",
+                "Rates over",
+                help="The past period whose mean rates are balanced, such as 15m or 24h.",
+                placeholder="1h",
+                is_hidden=drains or "rate" not in values["by"],
+            ),
             FormField("drain", "Brokers", FieldKind.TOGGLES, drained, "", brokers, is_hidden=not drains),
             _THROTTLE,
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
         goal: dict[str, Any] = {"leaders": True} if values["by"] == "leaders" else {"balance": values["by"]}
+        if "rate" in values["by"]:
+            goal["rates_over"] = values["rates_over"]
         if values["goal"] == "drain":
             goal = {"drain": values["drain"]}
         return change_request("reassign execute", throttle=values["throttle"], **goal)

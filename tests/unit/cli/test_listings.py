@@ -69,8 +69,12 @@ OF_TIERED_TOPICS = {".remote_bytes", ".remote_only_records", ".total_bytes"}
 """Their columns are added where a listed topic is tiered."""
 OF_WATCHED_TOPICS = {".bytes_in_per_s"}
 """Its column is added once --watch has measured a rate."""
-OF_PLANNED_MOVES = {".moves.replicas_before", ".moves.replicas_after"}
-"""The rows of a plan are its brokers; a cell with every move would be too long for readers of CSV."""
+OF_PLANNED_MOVES = {
+    ".moves.replicas_before", ".moves.replicas_after", ".notes", ".brokers.disk_share_before",
+    ".brokers.disk_share_after",
+}  # fmt: skip
+"""The rows of a plan are its brokers; a cell with every move would be too long for readers of CSV. The figures
+and notes of the bars are in JSON."""
 OF_ACCOUNTS = {".account", ".undecided"}
 """`mirror account` has a row for each item."""
 OF_CLIENTS = {".traffic", ".quotas"}

@@ -209,6 +209,7 @@ def test_an_automatic_throttle_begins_above_what_is_written():
 def test_the_summary_shows_the_spread_and_does_not_repeat_the_copied_bytes():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
+        "the cluster reports no disk capacities, so all brokers have equal shares",
         "before: brokers differ most in topic a, by 2 replicas and 1 leader",
         "after: every topic is spread evenly over the brokers",
     )
