@@ -76,12 +76,14 @@ class DemoWorkload:
             make_change(session, "quota", "set", limits={"producer_byte_rate": "1MiB"}, client="clicks-service")
 
     def create(self, topics: Sequence[DemoTopic]) -> None:
-        """Create topics with their first records. Raises LogctlError."""
+        """Create topics with their first records, and without entries in the journal. Raises LogctlError."""
         with self.connect("logctl") as session:
             for topic in topics:
                 settings = {"min.insync.replicas": str(max(1, topic.replicas - 1)), **topic.settings}
-                make_change(session, "topic", "create", topics=[topic.name], partitions=topic.partitions,
-                        replication_factor=topic.replicas, config=settings)  # fmt: skip
+                shape = {"partitions": topic.partitions, "replication_factor": topic.replicas}
+                create = find("topic", "create").operation({"topics": [topic.name], "config": settings, **shape})
+                for _ in execute(plan_change(session.renewed(), create).plan, session.renewed(), run_health_checks):
+                    pass
             for topic in topics:
                 _write_history(open_producer(session, topic), topic)
 

@@ -95,7 +95,7 @@ def test_the_past_has_its_incidents_and_leaves_no_alarm():
         cluster.wait()
         assert logctl(cluster, "cluster health").code == 0
         billing, analytics, shipping = (history_of(cluster, name) for name in ("billing", "analytics", "shipping"))
-        *_, quota, undo = read_history(Journal()).records
+        _, quota, undo = read_history(Journal()).records
 
     lags = {point["time_ms"] / 1000: point["lag"] for point in billing["points"] if point["lag"] is not None}
     set_s, undone_s = (datetime.fromisoformat(change.at).timestamp() for change in (quota, undo))
