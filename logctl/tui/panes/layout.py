@@ -20,13 +20,15 @@ LEAST_CHART_LINES: Final = 5
 _CHART_CELLS: Final = 36
 _TABLE_CELLS: Final = 42
 _MOST_IN_A_ROW: Final = 3
-_CHART_ROW_LINES: Final = (6, 18)
+_CHART_ROW_LINES: Final = (6, 28)
+_STACKED_CHART_LINES: Final = 12
+"""If each chart can have so many lines, the charts take the whole width, with their times above each other."""
 _LEAST_LINES: Final = {"charts": LEAST_CHART_LINES, "tables": 4}
 _ALL: Final = 1000
 _SHARES: Final = (
     ("text", 3), ("charts", LEAST_CHART_LINES), ("marks", 2), ("text", 6), ("charts", 7), ("notes", 1), ("tables", 5),
-    ("text", _ALL), ("charts", 9), ("marks", 3), ("charts", 12), ("tables", 8), ("notes", _ALL), ("marks", 5),
-    ("charts", 18), ("tables", _ALL), ("marks", 10), ("charts", _ALL),
+    ("text", _ALL), ("charts", 9), ("marks", 3), ("charts", 12), ("tables", 8), ("notes", _ALL), ("charts", 18),
+    ("marks", 5), ("tables", _ALL), ("marks", 10), ("charts", _ALL),
 )  # fmt: skip
 """In this order, each part grows to so many lines while the room lasts."""
 
@@ -37,7 +39,7 @@ def pane_lines(detail: Detail, shown: ChartSet, window: TimeWindow, width: int, 
     table_rows = _in_rows([table for table in detail.tables if table.items], width, _TABLE_CELLS)
     wanted = {
         "text": len(detail.lines),
-        "charts": _CHART_ROW_LINES[1] * len(chart_rows),
+        "charts": _CHART_ROW_LINES[1] * len(shown.charts),
         "marks": len(shown.marks),
         "notes": len(shown.notes),
         "tables": sum(map(_wanted_lines, table_rows)),
@@ -49,6 +51,8 @@ def pane_lines(detail: Detail, shown: ChartSet, window: TimeWindow, width: int, 
             given[part] = max(given[part], lines_of_part)
     lines = list(detail.lines[: given["text"]])
     chart_rows = chart_rows[: given["charts"] and max(1, given["charts"] // _CHART_ROW_LINES[0])]
+    if given["charts"] >= _STACKED_CHART_LINES * len(shown.charts):
+        chart_rows = [[chart] for chart in shown.charts]
     for charts in chart_rows:
         size = _part_width(width, len(charts)), given["charts"] // len(chart_rows)
         lines += side_by_side([chart.lines(window, shown.marks, *size) for chart in charts], width)

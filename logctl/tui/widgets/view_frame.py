@@ -45,6 +45,7 @@ class ViewFrame(Vertical):
         """The most lines that the pane had in a view. The pane only grows, so that the table does not jump."""
         self._detail_inputs: tuple[object, ...] = ()
         """What the pane was made from. New data reaches the table first, and changes its revision."""
+        self._redraw_detail: Callable[[], None] = lambda: None
 
     def compose(self) -> ComposeResult:
         with self._frame:
@@ -69,7 +70,11 @@ class ViewFrame(Vertical):
         self._summary.show(above)
         if table is not None:
             table.show_when_empty(problem or _notice(view, table))
-        self._show_detail(view, table, len(above) + bool(view.pages()))
+        self._redraw_detail = partial(self._show_detail, view, table, len(above) + bool(view.pages()))
+        self._redraw_detail()
+
+    def on_resize(self) -> None:
+        self._redraw_detail()
 
     def _show_pages(self, view: ResourceView) -> None:
         pages = view.pages()
@@ -104,7 +109,8 @@ class ViewFrame(Vertical):
             _set_height(self._detail, 0)
             return
         least, most = (round(share * height) for share in (_CHART_SHARES if view.has_charts else _DETAIL_SHARES))
-        room = min(most, max(least, height - lines_above - table.total - 2 - _BORDER_LINES)) - _BORDER_LINES
+        rows = len(table.shown) if view.has_charts else table.total
+        room = min(most, max(least, height - lines_above - rows - 2 - _BORDER_LINES)) - _BORDER_LINES
         charts = view.charts(item)
         lines = pane_lines(detail, charts, view.store.window, self.size.width - _BORDER_CELLS, room)
         wanted = room if charts.charts else len(lines)

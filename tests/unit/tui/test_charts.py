@@ -70,6 +70,11 @@ def test_a_pane_fits_its_room(values, unit, span_s, width, height, count):
     assert all(width_of(line) <= width for line in lines)
 
 
+def test_the_charts_of_a_tall_pane_are_stacked_and_fill_the_pane():
+    lines = texts(pane_lines(Detail("", []), ChartSet([RISING, RISING]), TimeWindow(), 196, 40))
+    assert (len(lines), lines[0], lines[20]) == (40, "Lag  6,000", "Lag  6,000")
+
+
 def test_a_table_counts_the_rows_that_it_leaves_out():
     assert texts(pane_table_lines(table(12, 40), 20, 4)) == ["NAME", "row 0", "row 1", "and 38 more"]
     assert texts(pane_table_lines(table(3), 20, 4))[-1] == "row 2"
