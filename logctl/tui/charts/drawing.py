@@ -101,7 +101,7 @@ class Chart(NamedTuple):
             figures += [(UNKNOWN if value is None else self.unit.text(value), STRONG)]
         room = width - width_of(figures)
         heading = [*cut([(self.title, KEY)], room), *figures]
-        if room < _LEAST_TITLE_CELLS:
+        if room < min(len(self.title), _LEAST_TITLE_CELLS):
             heading = [(figures[0][0].lstrip(), figures[0][1]), *figures[1:]]
         for text, style in self.remarks if cursor_s is None else [(f"at {clock_text(cursor_s)}", MUTED)]:
             if width_of(heading) + len(text) + 2 <= width:

@@ -10,13 +10,13 @@ from logctl.admin.groups.lag.words import state_of
 from logctl.admin.groups.share_listing import figure_texts
 from logctl.admin.listings.units import rate_count_text
 from logctl.tui.data.collect import Item
+from logctl.tui.panes.parts import packed_fields
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, STRONG, WARNING
 from logctl.tui.widgets.styled import Line, wrapped
 
 VERDICT_STYLES: Final[Mapping[str | None, str]] = {
     "stopped": ALERT, "stalled": ALERT, "rewinding": WARNING, "warning": WARNING, "ok": GOOD, None: MUTED,
 }  # fmt: skip
-_GAP: Final = ("   ", "")
 
 
 def verdict_style(item: Item) -> str:
@@ -54,6 +54,6 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
         "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
         "catches up": catch_up not in (None, "-") and str(catch_up),
     }
-    spans = [span for label, text in figures.items() if text for span in (_GAP, (f"{label} ", MUTED), (str(text), ""))]
+    fields = [(label, (str(text), "")) for label, text in figures.items() if text]
     remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []
-    return [*lines, *(wrapped(spans[1:], width) if spans else ()), *remedy]
+    return [*lines, *packed_fields(fields, width), *remedy]

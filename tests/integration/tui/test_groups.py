@@ -61,7 +61,7 @@ def test_the_partitions_of_a_share_group_get_the_columns_of_a_queue_once_a_membe
     with share_worker(node.address, "jobs", "orders") as worker, dashboard(node.address, "lag", "jobs") as dash:
         dash.wait_for("no start offset yet")
         worker.acquire(3)
-        dash.wait_for("waiting 47   in flight 3")
+        dash.wait_for("waiting 47  in flight 3")
         assert [(row["WAITING"], row["IN-FLIGHT"]) for row in dash.rows()] == [("47", "3")]
     assert run_command("group", "delete", "jobs", "-y", "-b", node.address).code == 0
 
