@@ -110,6 +110,11 @@ def _by_leaders(view: ClusterView, unexplained: Unexplained) -> Iterator[Cause]:
     if gap is None:
         return
     most, least = gap
+    shares = byte_shares(view)
+    if shares.get(most, 0) > shares.get(least, 0) > 0:  # a larger broker holds more replicas, and so may lead more
+        scaled = {most: round(loads[most] * shares[least] / shares[most]), least: loads[least]}
+        if _gap(scaled, _MIN_GAP_LEADERS) != gap:
+            return
     displaced = unexplained.take_check("no-preferred-leader")
     if displaced:
         remedy = change_remedy("elect the preferred leaders", "partition elect", preferred=True, everywhere=True)
