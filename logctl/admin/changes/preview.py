@@ -124,7 +124,7 @@ def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: s
     for line in lines if width is None else with_charts(lines, width - len(indent) - 1, shows_only_ascii()):
         lead, text = indent + neutral(line.lead), neutral(line.text + line.mark)
         if width is None or line.role not in (LineRole.PLAIN, LineRole.WARNING) or len(lead + text) <= width:
-            pieces.append(lead + text)
+            pieces.append(lead + text if text or line.lead else "")
         else:
             indents: dict[str, Any] = {"initial_indent": lead, "subsequent_indent": " " * len(lead) or INDENT * 2}
             pieces += textwrap.wrap(text, width, break_long_words=False, break_on_hyphens=False, **indents)
