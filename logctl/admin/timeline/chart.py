@@ -27,6 +27,8 @@ MARGIN: Final = 7
 """The columns of the scale, left of the lines."""
 _LOW_ROWS: Final = 7
 _TICK_ROWS_MAX: Final = 5
+_LABEL_SHIFTS: Final = (0, -1, 1, -2, 2, -3, 3)
+"""A time within the axis moves so many columns to avoid a mark."""
 _DAY_MS: Final = 86_400_000
 _STROKES: Final = ("─│╭╮╰╯", "━┃┏┓┗┛")
 _ASCII: Final = str.maketrans("─│╭╮╰╯━┃┏┓┗┛┤└┬░┊", "-|..''******+++/:")
@@ -138,8 +140,12 @@ class TimeChart(NamedTuple):
         if not is_inline:
             return [axis, [(labels, "axis")]]
         for word in re.finditer(r"\S+", labels):
-            if all(role == "axis" for _, role in axis[word.start() : word.end()]):
-                axis[word.start() : word.end()] = [(character, "axis") for character in word[0]]
+            for shift in _LABEL_SHIFTS:
+                start, end = word.start() + shift, word.end() + shift
+                around = "".join(character for character, _ in axis[start - 1 : end])
+                if re.fullmatch(rf"\D[ └─┬]{{{len(word[0])}}}", around):
+                    axis[start:end] = [(character, "axis") for character in word[0]]
+                    break
         return [axis]
 
 

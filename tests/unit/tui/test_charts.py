@@ -75,6 +75,10 @@ def test_the_charts_of_a_tall_pane_are_stacked_and_fill_the_pane():
     assert (len(lines), lines[0], lines[20]) == (40, "Lag  6,000", "Lag  6,000")
 
 
+def test_a_time_within_the_axis_moves_beside_a_mark():
+    assert "11:50◆" in texts(RISING.lines(TimeWindow(), [TimeMark(NOON_S - 600, CHANGE, "")], 40, 5))[-1]
+
+
 def test_a_table_counts_the_rows_that_it_leaves_out():
     assert texts(pane_table_lines(table(12, 40), 20, 4)) == ["NAME", "row 0", "row 1", "and 38 more"]
     assert texts(pane_table_lines(table(3), 20, 4))[-1] == "row 2"
