@@ -285,7 +285,7 @@ class Brokers(ResourceView):
             ),
             figure(size("FREE", "usable_bytes", spare=DETAIL), store, VOLUMES.name, _volume_style),
             figure(columns["SIZE"]._replace(spare=0), store, SIZES.name),
-            figure(_skew_column("SIZE-SKEW", _size_skew, 0), store, SIZES.name, _size_style),
+            figure(_skew_column("SIZE-SKEW", self._size_skew, 0), store, SIZES.name, self._size_style),
             figure(columns["LEADERS"], store, LOAD.name, lambda item: WARNING if _is_skewed(item) else ""),
             figure(leader_skew, store, LOAD.name, lambda item: WARNING if _is_skewed(item) else ""),
             figure(columns["REPLICAS"]._replace(spare=DETAIL), store, LOAD.name),
@@ -295,6 +295,19 @@ class Brokers(ResourceView):
             figure(columns["BUILD"]._replace(spare=6), store, BUILDS.name),
             listed(duration("METADATA-LAG", "quorum_lag_ms", wide=True)),
         ]
+
+    def _share_bytes(self, item: Item) -> float:
+        """Return the broker's share; the mean in a recording of release 0.5, which has no shares."""
+        sizes = [other["size_bytes"] for other in self.store.items(SIZES.name)]
+        return float(item.get("share_bytes", sum(sizes) / max(1, len(sizes))))
+
+    def _size_skew(self, item: Item) -> float:
+        share_bytes = self._share_bytes(item)
+        return item["size_bytes"] / share_bytes - 1 if share_bytes else 0.0
+
+    def _size_style(self, item: Item) -> str:
+        share_bytes = self._share_bytes(item)
+        return WARNING if abs(item["size_bytes"] - share_bytes) > max(_SKEWED * share_bytes, _SKEWED_BYTES) else ""
 
     def detail(self, item: Item, width: int) -> Detail:
         """The causes that are about the broker, its figures, its busiest partitions and its log directories."""
@@ -333,15 +346,6 @@ class Brokers(ResourceView):
 def _missing(load: Mapping[str, Any]) -> dict[str, Any]:
     unknown = dict.fromkeys(("host", "port", "rack", "controller", "fenced", "quorum_lag_ms"))
     return {**unknown, "name": load["name"], "id": load["id"], "roles": ["broker"], "state": "missing"}
-
-
-def _size_skew(item: Item) -> float:
-    return item["size_bytes"] / item["share_bytes"] - 1 if item["share_bytes"] else 0.0
-
-
-def _size_style(item: Item) -> str:
-    share_bytes = item["share_bytes"]
-    return WARNING if abs(item["size_bytes"] - share_bytes) > max(_SKEWED * share_bytes, _SKEWED_BYTES) else ""
 
 
 def _is_skewed(item: Item) -> bool:
