@@ -147,7 +147,8 @@ class RebalanceForm(_GridForm):
         by = given.get("balance") if given.get("balance") in _GOALS else "leaders" if given.get("leaders") else "bytes"
         goal = "drain" if self._given_brokers or ("drain" in given and "balance" not in given) else "balance"
         texts = {name: text_or_none(given.get(name)) for name in ("rates_over", "throttle")}
-        return {"goal": goal, "by": by, "drain": self._given_brokers, **texts}
+        leaders = by != "leaders" and bool(given.get("leaders"))
+        return {"goal": goal, "by": by, "leaders": leaders, "drain": self._given_brokers, **texts}
 
     def lookups(self) -> Mapping[str, Callable[[Session], Any]]:
         return {"node": partial(list_names, "node")}
@@ -170,6 +171,13 @@ class RebalanceForm(_GridForm):
                 is_hidden=drains,
             ),
             FormField(
+                "leaders",
+                "Leaders too",
+                FieldKind.SWITCH,
+                "Also choose the preferred leaders so that each broker leads about the same traffic.",
+                is_hidden=drains or "rate" not in values["by"],
+            ),
+            FormField(
                 "rates_over",
                 "Rates over",
                 help="The past period whose mean rates are balanced, such as 15m or 24h.",
@@ -183,7 +191,7 @@ class RebalanceForm(_GridForm):
     def request(self, values: FieldValues) -> FormRequest:
         goal: dict[str, Any] = {"leaders": True} if values["by"] == "leaders" else {"balance": values["by"]}
         if "rate" in values["by"]:
-            goal["rates_over"] = values["rates_over"]
+            goal |= {name: values[name] for name in ("leaders", "rates_over")}
         if values["goal"] == "drain":
             goal = {"drain": values["drain"]}
         return change_request("reassign execute", throttle=values["throttle"], **goal)
