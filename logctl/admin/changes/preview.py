@@ -225,7 +225,7 @@ def consequence_lines(
 def _with_chart(line: PreviewLine, entry: Consequence, *, is_verbose: bool) -> PreviewLine:
     if entry.kind != BROKER_CHART:
         return line._replace(is_charted=entry.kind == BROKER_LOAD and not is_verbose)
-    from logctl.admin.moves.load_chart import load_chart
+    from logctl.admin.changes.load_chart import load_chart
 
     return line._replace(chart=partial(load_chart, entry.fields["brokers"], shows_all=is_verbose))
 

@@ -93,7 +93,7 @@ _KAFKA: Final = {
     "quota": "logctl.admin.kinds.quota",
     "tier": "logctl.admin.kinds.tier",
     "topic": "logctl.admin.kinds.topic",
-    "move-facts": "logctl.admin.moves.facts",
+    "move-facts": "logctl.admin.kinds.move_facts",
     "replicas": "logctl.admin.moves.kinds",
     "replica-dir": "logctl.admin.moves.kinds",
     "move": "logctl.admin.moves.kinds",

@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.disk_room import spare_bytes
@@ -27,13 +26,12 @@ from logctl.common.errors import LogctlError
 DISKS: Final = Resource("move-facts", "disks")
 WRITE_RATES: Final = Resource("move-facts", "write rates")
 MIN_ISR: Final = Resource("move-facts", "min.insync.replicas")
-_PAST_RATES: Final = "rates over ms "
+PAST_RATES: Final = "rates over ms "
 
 RATES_PERIOD_MS: Final = 3_600_000
 RESERVE_PERCENT: Final = 10
 """Of a volume; no move is planned into it."""
 _SAMPLE_S: Final = 2.0
-_PAST_RATES_S: Final = 30.0
 _SAME_VOLUME_BYTES: Final = 64 << 20
 
 
@@ -61,7 +59,7 @@ class MoveFacts(NamedTuple):
 
 def past_rates(period_ms: int | None = None) -> Resource:
     """Return the resource for the mean rates of a period that ends now."""
-    return Resource(DISKS.kind, f"{_PAST_RATES}{period_ms or RATES_PERIOD_MS}")
+    return Resource(DISKS.kind, f"{PAST_RATES}{period_ms or RATES_PERIOD_MS}")
 
 
 def facts_of(snapshot: Snapshot) -> MoveFacts:
@@ -142,7 +140,6 @@ def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
     seen = ObservedStates({DISKS.name: disks}, {})
     if any(broker.rack is not None for broker in cluster.brokers.values()):
         disks["fenced_racks"] = _fenced_racks(cluster, deadline)
-    rates: dict[TopicPartition, int] = {}
     if WRITE_RATES.name in names and log_dirs:
         began_s = time.monotonic()
         deadline.extend(_SAMPLE_S)
@@ -150,15 +147,7 @@ def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
         later, took_s = _sizes(reported_log_dirs(cluster, deadline)), time.monotonic() - began_s
         rates = {place: max(0, round((size - sizes.get(place, size)) / took_s)) for place, size in later.items()}
         seen.states[WRITE_RATES.name] = {"write_rates": rates}
-        sizes = sizes | later
-    for name in names:
-        if name.startswith(_PAST_RATES) and sizes:
-            from logctl.admin.moves.traffic import past_traffic
-
-            patience = deadline.at_least(_PAST_RATES_S)
-            writes, reads, notes = past_traffic(cluster, sizes, rates, int(name.removeprefix(_PAST_RATES)), patience)
-            deadline.extend(patience.elapsed_s)
-            seen.states[name] = {"mean_write_rates": writes, "read_rates": reads, "rate_notes": notes}
+        disks["sizes"] = sizes | later
     if MIN_ISR.name in names:
         seen.states[MIN_ISR.name] = {"min_isr": min_isr_for_checks(cluster, cluster.topic_ids, deadline)}
     return seen
@@ -185,6 +174,3 @@ def with_min_isr(snapshot: Snapshot, minimums: Mapping[str, int]) -> Snapshot:
     """Return the snapshot with the min.insync.replicas that other steps of a plan give to some topics."""
     state = {"min_isr": {**facts_of(snapshot).min_isr, **minimums}}
     return snapshot._replace(states={**snapshot.states, MIN_ISR: state})
-
-
-MOVE_FACTS_KIND: Final = ResourceKind("move-facts", observe=observe_facts)

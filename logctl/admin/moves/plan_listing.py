@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.changes.consequence import ListedConsequence, consequences_cell
+from logctl.admin.changes.load_chart import CHART_ROWS, load_chart
 from logctl.admin.listings.columns import Column, count, duration, plain, rate, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
 from logctl.admin.moves.grid import GridMove, replica_grid
-from logctl.admin.moves.load_chart import CHART_ROWS, load_chart
 from logctl.admin.wording import counted
 
 _GRID_ROWS: Final = 20

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.moves import traffic
+from logctl.admin.usage import traffic
 from logctl.client.deadline import now_ms
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]

@@ -1,8 +1,8 @@
 """The bars of each broker's load."""
 
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, note
+from logctl.admin.changes.load_chart import load_chart
 from logctl.admin.changes.preview import consequence_lines, lines_text
-from logctl.admin.moves.load_chart import load_chart
 
 
 def load(broker, before, after, rate=1 << 20):
