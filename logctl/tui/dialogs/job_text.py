@@ -25,6 +25,7 @@ _STEP_ROLES: Final = {
     StepState.FAILED: ALERT,
     StepState.TAKEN_BACK: WARNING,
 }
+_FEW_MOVES: Final = 4
 
 
 def refusal_of(job: Job) -> str:
@@ -66,17 +67,22 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     has_results = job.confirmed_s is not None and job.state.over
     shown = None if is_moving else job.verbose_preview if verbose else job.preview
     results = [line for line in job.lines[:] if not _repeats_error(job, line)]
+    consequences = shown.consequences if shown and not has_results else []
+    # The grid of a few partitions says more than the bars, and must stay on the first page.
+    is_grid_first = job.checklist is None and len(job.grid_moves) <= _FEW_MOVES
+    split = next((index for index, line in enumerate(consequences) if line.chart and is_grid_first), len(consequences))
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
         [[(sentence, ALERT)] for sentence in job.decision.broken_rules] if job.decision and refusal_of(job) else (),
-        styled_lines(shown.consequences if shown and not has_results else (), width, job.cluster.advice),
+        styled_lines(consequences[:split], width, job.cluster.advice),
         _progress_grid(job, width) if is_moving else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),
         [[("✓ ", GOOD), (text, "")] if role == GOOD else [(job.cluster.advice(text), role)] for text, role in results],
     ]
     if shown is not None and job.checklist is None and not has_results:
         steps, *tables, differences = detail_blocks(shown, width)
-        blocks += [*tables, steps, differences] if job.grid_moves else [steps, *tables, differences]
+        bars = styled_lines(consequences[split:], width, job.cluster.advice)[1:]  # without the empty line
+        blocks += [*tables, bars, steps, differences] if job.grid_moves else [steps, *tables, differences]
     elif job.plan is not None:
         blocks.append([[(job.cluster.advice(note), WARNING)] for note in job.plan.notes])
     return [line for block in blocks if block for line in ((), *block)][1:]
