@@ -1,6 +1,6 @@
 """The planner beside `kafka-reassign-partitions --generate` on the same snapshots, and its speed on large clusters.
 
-    .venv/bin/python tests/bench/planner.py [--rows quality,speed]
+    .venv/bin/python tests/bench/planner.py [--rows quality,shares,speed]
 
 Snapshots are generated: topics of 1 to 24 partitions with three replicas, whose sizes differ by orders of magnitude
 between topics. Apache's proposals are random, so each is asked for nine times. Imbalance is the largest distance of a
@@ -21,6 +21,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench.table import verdict  # noqa: E402
+from support import skewed_layouts as skewed  # noqa: E402
 
 from logctl.admin.balance.evenness import gaps_of  # noqa: E402
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition, added  # noqa: E402
@@ -30,6 +31,8 @@ from logctl.admin.balance.waves import ReplicaMove, stages, waves  # noqa: E402
 # Partitions, brokers before, brokers after, with three racks.
 QUALITY = ((200, 5, 6, False), (200, 6, 5, False), (2000, 12, 15, True), (2000, 12, 11, False), (10_000, 30, 33, True))
 SPEED = ((100_000, 90, 100, False), (100_000, 90, 100, True), (100_000, 100, 94, True), (1_000_000, 180, 200, True))
+# Brokers, and the part of the topics that is older than the last tenth of the brokers.
+SKEWED = (*[(30, late) for late in (0, 0.5, 1)] * 2, (60, 1), (100, 0), (100, 0.5), (100, 1))
 
 
 def cluster(count, before, after, has_racks):
@@ -79,6 +82,35 @@ def quality():
             copied = f"{their_gb:,.0f} | {gb:,.1f} | {ratio} | {found.least_bytes / 1e9:,.1f}"
             spread = f"{their_imbalance:.1%}, {imbalance:.1%} | {their_uneven:.0%}, {uneven:.0%}"
             print(f"| {title(*case)} | {copied} | {spread} |")
+
+
+def shares():
+    print("| Snapshot | Fullest disk after a drain, % | With equal shares |")
+    for seed in range(3):
+        partitions = skewed.layout(seed, 36, 400, late=0.5)
+        capacities = {broker: int(size / 0.6) for broker, size in skewed.held(partitions).items()}
+        goal = BalanceGoal(skewed.racks(36), drain=frozenset({0}))
+        plans = balance(partitions, goal._replace(capacities=capacities)), balance(partitions, goal)
+        now, equal = (100 * max(skewed.fullness(skewed.after(partitions, plan), capacities)) for plan in plans)
+        print(f"| 36 unequal disks at 60 %, seed {seed} | {verdict('%', now, 68)} | {equal:.0f} |")
+    print("| Snapshot | Busiest leader / mean | s | Changes in a second plan |")
+    by_bytes = []
+    for seed, (brokers, late) in enumerate(SKEWED):
+        partitions = skewed.layout(seed, brokers, 10 * brokers, late)
+        goal = BalanceGoal(skewed.racks(brokers), "bytes", leaders=True, then_by="rate")
+        began = time.perf_counter()
+        now = skewed.after(partitions, balance(partitions, goal))
+        took_s, led = time.perf_counter() - began, skewed.led(now)
+        by_bytes.append(balance(partitions, goal._replace(then_by=None)))
+        cells = (
+            f"{brokers} brokers, a tenth added after {late:.0%} of the topics",
+            verdict("ratio", max(led.values()) * brokers / led.total(), 1.10),
+            verdict("s", took_s, 5),
+            len(balance(skewed.with_noise(now), goal).moved),
+        )
+        print("|", " | ".join(map(str, cells)), "|")
+    ratio = sum(plan.copied_bytes for plan in by_bytes) / sum(plan.least_bytes for plan in by_bytes)
+    print(f"| Bytes copied / lower bound, all ten without rates | {verdict('ratio', ratio, 1.02)} |")
 
 
 def with_write_rates(partitions, goal):
@@ -132,6 +164,6 @@ def speed():
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rows", default="quality,speed")
+    parser.add_argument("--rows", default="quality,shares,speed")
     for row in parser.parse_args().rows.split(","):
-        {"quality": quality, "speed": speed}[row]()
+        {"quality": quality, "shares": shares, "speed": speed}[row]()

@@ -7,31 +7,31 @@ from bisect import bisect_left
 from logctl.admin.balance.layout import ReplicaLayout, substituted
 
 
-def fill_broker(layout: ReplicaLayout, broker: int, share: int) -> bool:
-    """Returns whether `broker` then holds `share` replicas. A broker that already does gets none."""
+def fill_broker(layout: ReplicaLayout, broker: int, share: int) -> None:
+    """Move replicas to `broker` until it holds `share` of them. A broker that already does gets none."""
     if layout.count[broker] < share:
         for topic in range(len(layout.topics)):
             _fill_topic(layout, broker, topic)
         _fill_total(layout, broker, share)
-    return layout.count[broker] >= share
 
 
 def _fill_topic(layout: ReplicaLayout, broker: int, topic: int) -> None:
     """The broker's partitions have the topic's average size together: the smallest would leave the broker idle."""
     count, indexes, sizes = layout.topic_count[topic], layout.topics[topic], layout.sizes
-    if max(count.values()) < 2:
+    quota = layout.quotas[topic].get(broker, 0)
+    if max(count.values()) < 2 and not quota:
         return
     groups = layout.brokers, layout.rack_members[layout.goal.racks[broker]]
     share = max(-(-sum(count.get(member, 0) for member in group) // len(group)) for group in groups)
     held_bytes = sum(sizes[index] for index in indexes if broker in layout.replicas[index])
-    missing_bytes = sum(sizes[index] for index in indexes) * share // len(indexes) - held_bytes
+    missing_bytes = sum(sizes[index] for index in indexes) * (quota + share) // len(indexes) - held_bytes
     held: dict[int, list[int]] = {}
     for index in sorted(indexes, key=sizes.__getitem__):
         for source in layout.replicas[index]:
             if source in layout.count and not layout.partitions[index].pinned:
                 held.setdefault(source, []).append(index)
     while held and count.get(broker, 0) < share:
-        source = max(held, key=lambda source: (count[source], layout.count[source], source))
+        source = max(held, key=lambda source: (count[source], layout.fullness(source), source))
         if count[source] < count.get(broker, 0) + 2:
             return
         index = _pop_nearest(held[source], sizes, missing_bytes // (share - count.get(broker, 0)))
@@ -53,9 +53,11 @@ def _fill_total(layout: ReplicaLayout, broker: int, share: int) -> None:
     while candidates and count[broker] < share:
         index = _pop_nearest(candidates, sizes, missing_bytes // (share - count[broker]))
         sources = [
-            (count[source], source)
+            (layout.fullness(source), source)
             for source in layout.replicas[index]
-            if count.get(source, 0) > count[broker] + 1 and _may_take(layout, index, source, broker)
+            if source in count
+            and layout.fullness(source) > (count[broker] + 1) / layout.capacity[broker]
+            and _may_take(layout, index, source, broker)
         ]
         if sources:
             layout.assign(index, substituted(layout.replicas[index], max(sources)[1], broker))
@@ -64,6 +66,8 @@ def _fill_total(layout: ReplicaLayout, broker: int, share: int) -> None:
 
 def _may_take(layout: ReplicaLayout, index: int, source: int, broker: int) -> bool:
     """Disk room is left to the gate for disks, which names the broker."""
+    if layout.sizes[index] > layout.intake[broker]:
+        return False
     return layout.topic_surplus(layout.topic_of[index], source, broker) > 0 and layout.may_move(index, source, broker)
 
 

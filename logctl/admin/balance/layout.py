@@ -8,6 +8,7 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
+from logctl.admin.balance.quotas import Disks, whole_quotas_of
 from logctl.client.positions import TopicPartition
 
 Measure = Literal["bytes", "replicas", "rate"]
@@ -61,6 +62,11 @@ class BalanceGoal(NamedTuple):
     def leaving(self) -> frozenset[int]:
         return self.drain.union(self.replace)
 
+    @property
+    def measures(self) -> list[Measure]:
+        """The measures that are balanced over all brokers."""
+        return [measure for measure in (self.by, self.then_by) if measure and self.fill is None]
+
 
 class KeptBalance(NamedTuple):
     """A measure that is balanced already, while another is: each broker's load has to stay within its bounds."""
@@ -92,6 +98,14 @@ class ReplicaLayout:
         self.kept: KeptBalance | None = None
         self.brokers = sorted(goal.racks.keys() - goal.leaving - goal.excluded)
         self.room = {broker: goal.room_bytes.get(broker, inf) for broker in self.brokers}
+        self.intake = dict.fromkeys(self.brokers, inf)
+        """The bytes that a broker may still receive before its disk has more than its share."""
+        self.disks = Disks.of({broker: goal.racks[broker] for broker in self.brokers}, goal.capacities)
+        self.has_unequal_disks = bool(self.disks.brokers)
+        self.capacity = {broker: size for broker, _, size in self.disks.brokers} or dict.fromkeys(self.brokers, 1)
+        has_rates = "rate" in goal.measures
+        self.traffic = [partition.led_bytes_per_s if has_rates else 0 for partition in self.partitions]
+        """What a partition adds to the led traffic of its leader, where the goal includes rates."""
         self.load = dict.fromkeys(self.brokers, 0)
         self.count = dict.fromkeys(self.brokers, 0)
         self.rack_members: dict[str | None, list[int]] = {}
@@ -101,8 +115,14 @@ class ReplicaLayout:
         self.topics = [[*indexes] for _, indexes in groupby(range(len(names)), names.__getitem__)]
         """The partitions of each topic."""
         self.topic_of = [topic for topic, indexes in enumerate(self.topics) for _ in indexes]
-        self.topic_count: list[dict[int, int]] = [{} for _ in self.topics]
-        """The replicas of each topic by broker."""
+        self.quotas = [
+            whole_quotas_of(self.disks, len(indexes), self.replicas_to_share(indexes)) if self.has_unequal_disks else {}
+            for indexes in self.topics
+        ]
+        self.topic_count = [{broker: -quota for broker, quota in quotas.items()} for quotas in self.quotas]
+        """The replicas of each topic by broker; on unequal disks, those beyond the broker's quota."""
+        self.outranked: set[int] = set()
+        """The topics that stay uneven, because a small disk would otherwise be too full."""
         for topic, weight, replicas in zip(self.topic_of, self.weights, self.replicas, strict=True):
             of_topic = self.topic_count[topic]
             for broker in replicas:
@@ -110,6 +130,14 @@ class ReplicaLayout:
                 if broker in self.load:
                     self.load[broker] += weight
                     self.count[broker] += 1
+
+    def replicas_to_share(self, indexes: Iterable[int]) -> int:
+        """Return how many replicas of the partitions the plan leaves on the brokers that take part."""
+        movable = self.goal.leaving.union(self.brokers)
+        return sum(
+            max(0, (partition.factor or len(partition.replicas)) - len(set(partition.replicas) - movable))
+            for partition in map(self.partitions.__getitem__, indexes)
+        )
 
     def _weights_of(self, measure: Measure | None) -> list[int]:
         if measure in ("replicas", "rate"):
@@ -121,9 +149,9 @@ class ReplicaLayout:
         self.measure, self.kept, self.weights = measure, kept, self._weights_of(measure)
         self.load = self.load_of(self.replicas)
 
-    def load_of(self, assignment: Iterable[Replicas]) -> dict[int, int]:
+    def load_of(self, assignment: Iterable[Replicas], weights: list[int] | None = None) -> dict[int, int]:
         load = dict.fromkeys(self.brokers, 0)
-        for weight, replicas in zip(self.weights, assignment, strict=True):
+        for weight, replicas in zip(weights or self.weights, assignment, strict=True):
             for broker in replicas:
                 if broker in load:
                     load[broker] += weight
@@ -139,9 +167,31 @@ class ReplicaLayout:
                         self.load[broker] += sign * self.weights[index]
                         self.count[broker] += sign
                         self.room[broker] -= sign * self.sizes[index]
+                        self.intake[broker] -= sign * self.sizes[index]
                         if self.kept is not None:
                             self.kept.load[broker] += sign * self.kept.weights[index]
         self.replicas[index] = replicas
+
+    def restore(self, assignment: Iterable[Replicas]) -> None:
+        for index, replicas in enumerate(assignment):
+            if replicas != self.replicas[index]:
+                self.assign(index, replicas)
+
+    def prefer(self, index: int, broker: int) -> None:
+        """Make the broker the partition's preferred leader."""
+        self.replicas[index] = (broker, *(other for other in self.replicas[index] if other != broker))
+
+    def electable(self) -> list[list[int]]:
+        """Return the brokers that may lead each partition; none where the leader must stay."""
+        return [
+            [ids[0], *[broker for broker in ids[1:] if broker in self.load and broker not in partition.lagging]]
+            if ids[0] in self.load and not partition.pinned
+            else []
+            for partition, ids in zip(self.partitions, self.replicas, strict=True)
+        ]
+
+    def fullness(self, broker: int) -> float:
+        return self.load[broker] / self.capacity[broker]
 
     def changed_topics(self) -> list[int]:
         changed = (index for index, one in enumerate(self.partitions) if self.replicas[index] != one.replicas)
@@ -153,7 +203,12 @@ class ReplicaLayout:
         return count.get(source, 0) - count.get(destination, 0)
 
     def has_room(self, index: int, broker: int) -> bool:
-        return self.sizes[index] <= self.room[broker]
+        return self.sizes[index] <= self.room[broker] and self.sizes[index] <= self.intake[broker]
+
+    def fits(self, index: int, source: int, destination: int) -> bool:
+        """Whether the topic, the disk and the racks allow the move."""
+        keeps_topic = self.topic_surplus(self.topic_of[index], source, destination) > 0
+        return keeps_topic and self.has_room(index, destination) and self.may_move(index, source, destination)
 
     def rack_mates(self, broker: int, replicas: Iterable[int]) -> int:
         """How many others of the replicas are in the broker's rack. A broker without a rack is alone."""

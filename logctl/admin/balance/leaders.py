@@ -3,6 +3,8 @@
 First the leaders of each topic are levelled. Then each broker gets its share of all leaders, by handovers that leave
 every topic as even as it is. Where the broker with too many and the one with too few share no partition, leaders are
 handed along a path of brokers, as in a matching; direct ways are used up first.
+
+Where the goal includes rates, led traffic is balanced before the number of leaders, which quiet partitions then even.
 """
 
 from __future__ import annotations
@@ -10,10 +12,14 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import pairwise
+from typing import Final
 
 from logctl.admin.balance.layout import ReplicaLayout
 from logctl.admin.balance.levelling import Leveller
-from logctl.admin.balance.shares import share_of
+from logctl.admin.balance.shares import Standing, busy_traffic, leader_standing
+from logctl.admin.balance.traffic import balance_traffic
+
+_ROUNDS_MAX: Final = 4
 
 
 def even_topic_leaders(layout: ReplicaLayout, accepted_gaps: Mapping[int, int]) -> None:
@@ -25,16 +31,32 @@ def even_topic_leaders(layout: ReplicaLayout, accepted_gaps: Mapping[int, int]) 
             count = Counter([layout.replicas[index][0] for index in layout.topics[topic]])
 
 
-def balance_leaders(layout: ReplicaLayout) -> None:
+def even_all_leaders(layout: ReplicaLayout) -> None:
     even_topic_leaders(layout, dict.fromkeys(range(len(layout.topics)), 1))
-    leaders = _Leaders(layout)
+
+
+def balance_leaders(layout: ReplicaLayout) -> None:
+    """Balance the leaders over the brokers. The leaders of each topic are even already."""
+    if not any(layout.traffic):
+        _balance_counts(layout, busy_traffic(layout))
+        return
+    balance_traffic(layout)
+    for _ in range(_ROUNDS_MAX):
+        if not _balance_counts(layout, busy_traffic(layout)):
+            break
+        balance_traffic(layout)
+    else:
+        _balance_counts(layout, leader_standing(layout, layout.traffic))
+    even_all_leaders(layout)
+
+
+def _balance_counts(layout: ReplicaLayout, traffic: Standing) -> bool:
+    """Returns whether a leader has changed."""
+    leaders, has_changed = _Leaders(layout, traffic), False
     for is_direct in (True, False):
         while leaders.hand_over(is_direct=is_direct):
-            pass
-
-
-def _prefer(layout: ReplicaLayout, index: int, broker: int) -> None:
-    layout.replicas[index] = (broker, *(other for other in layout.replicas[index] if other != broker))
+            has_changed = True
+    return has_changed
 
 
 class _TopicLeaders(Leveller):
@@ -60,15 +82,18 @@ class _TopicLeaders(Leveller):
         return destination in self._layout.replicas[index] and destination not in self._layout.partitions[index].lagging
 
     def _apply(self, index: int, source: int, destination: int) -> None:
-        _prefer(self._layout, index, destination)
+        self._layout.prefer(index, destination)
         self._total[source] -= 1
         self._total[destination] += 1
 
 
 class _Leaders:
-    def __init__(self, layout: ReplicaLayout) -> None:
+    def __init__(self, layout: ReplicaLayout, traffic: Standing) -> None:
         self._layout = layout
-        self._count = dict.fromkeys(layout.brokers, 0)
+        self._shares = leader_standing(layout).shares
+        self._traffic = traffic
+        self._count = {broker: -self._shares[broker].target for broker in layout.brokers}
+        """The leaders beyond each broker's share."""
         self._shared: dict[int, dict[int, dict[int, None]]] = {broker: defaultdict(dict) for broker in layout.brokers}
         """By leader and follower: the partitions that can be handed from the one to the other."""
         self._exhausted: dict[int, set[int]] = {broker: set() for broker in layout.brokers}
@@ -77,7 +102,6 @@ class _Leaders:
         for index, replicas in enumerate(layout.replicas):
             if replicas[0] in self._count:
                 self._enter(index)
-        self._share = share_of(sum(self._count.values()), len(self._count), layout.goal.tolerance_percent)
 
     def _enter(self, index: int) -> None:
         partition = self._layout.partitions[index]
@@ -94,8 +118,8 @@ class _Leaders:
         count = self._count
         idlest = min(count, key=count.__getitem__)
         for source in sorted(count, key=count.__getitem__, reverse=True):
-            if not self._due(source, idlest):
-                break
+            if not any(self._due(source, taker) for taker in (count if self._layout.has_unequal_disks else [idlest])):
+                continue
             path = self._direct_path(source) if is_direct else self._best_path(source, count[idlest])
             if due := self._due(source, path[-1]):
                 for _ in range(due):
@@ -110,15 +134,16 @@ class _Leaders:
 
     def _due(self, giver: int, taker: int) -> int:
         """How many leaders should change between the two brokers."""
-        count, share = self._count, self._share
-        needs = [need for need in (count[giver] - share.upper, share.lower - count[taker]) if need > 0]
+        count, gives, takes = self._count, self._shares[giver], self._shares[taker]
+        excess, lack = gives.target + count[giver] - gives.upper, takes.lower - takes.target - count[taker]
+        needs = [need for need in (excess, lack) if need > 0]
         return max(0, min(*needs, (count[giver] - count[taker]) // 2)) if needs else 0
 
     def _spare(self, giver: int, taker: int) -> int | None:
-        """A partition whose handover leaves its topic as even as it is."""
+        """A partition whose handover leaves its topic as even as it is, and the led traffic within the tolerance."""
         for index in reversed(self._shared[giver][taker]):
             of_topic = self._of_topic[self._layout.topic_of[index]]
-            if of_topic[giver] > of_topic.get(taker, 0):
+            if of_topic[giver] > of_topic.get(taker, 0) and self._traffic.allows(index, giver, taker):
                 return index
         self._exhausted[giver].add(taker)
         return None
@@ -126,9 +151,7 @@ class _Leaders:
     def _direct_path(self, source: int) -> list[int]:
         followers = (self._shared[source].keys() & self._count.keys()) - self._exhausted[source]
         for follower in sorted(sorted(followers), key=self._count.__getitem__):
-            if not self._due(source, follower):
-                break
-            if self._spare(source, follower) is not None:
+            if self._due(source, follower) and self._spare(source, follower) is not None:
                 return [source, follower]
         return [source]
 
@@ -147,11 +170,12 @@ class _Leaders:
     def _hand(self, index: int, broker: int) -> None:
         leader, *followers = self._layout.replicas[index]
         self._count[leader] -= 1
+        self._traffic.shift(index, leader, broker)
         self._of_topic[self._layout.topic_of[index]][leader] -= 1
         for follower in followers:
             self._shared[leader][follower].pop(index, None)
         self._exhausted[broker].clear()
         for takers in self._exhausted.values():
             takers.discard(leader)
-        _prefer(self._layout, index, broker)
+        self._layout.prefer(index, broker)
         self._enter(index)

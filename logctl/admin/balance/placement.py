@@ -2,7 +2,8 @@
 
 Large partitions are placed first. A new replica goes to a rack with the fewest of its partition, and there to the
 broker with room that has the fewest of its topic, then the least load. Partitions that weigh next to nothing go by the
-number of replicas, or all of them would end on one broker.
+number of replicas, or all of them would end on one broker. On unequal disks, loads count in proportion to capacity, and
+a broker has room only up to its share of bytes.
 """
 
 from __future__ import annotations
@@ -41,8 +42,8 @@ class _Placer:
         self._goal = layout.goal
         self._leaving = layout.goal.leaving
         self._light = sum(layout.weights) // max(1, len(layout.weights)) // _LIGHT_SHARE
-        self._by_load = sorted((load, broker) for broker, load in layout.load.items())
-        self._by_count = sorted((count, broker) for broker, count in layout.count.items())
+        self._by_load = sorted((load / layout.capacity[broker], broker) for broker, load in layout.load.items())
+        self._by_count = sorted((count / layout.capacity[broker], broker) for broker, count in layout.count.items())
         self._racks = Counter(self._goal.racks[broker] for broker in layout.brokers)
         self._placement_of = {broker: (rack, broker in layout.load) for broker, rack in layout.racks.items()}
         self._crowded: dict[tuple[object, ...], int | None] = {}
@@ -73,8 +74,9 @@ class _Placer:
     def _without_one(self, index: int, replicas: Replicas) -> Replicas:
         layout, partition = self._layout, self._layout.partitions[index]
 
-        def dispensable(broker: int) -> tuple[int, ...]:
-            mates, load = layout.rack_mates(broker, replicas), self._measure(index).get(broker, 0)
+        def dispensable(broker: int) -> tuple[float, ...]:
+            mates = layout.rack_mates(broker, replicas)
+            load = self._measure(index).get(broker, 0) / layout.capacity.get(broker, 1)
             of_topic = layout.topic_count[layout.topic_of[index]][broker]
             return broker in self._leaving, broker in partition.lagging, mates, broker != replicas[0], of_topic, load
 
@@ -128,7 +130,7 @@ class _Placer:
             if (count := of_topic.get(broker, 0)) < best_count:
                 if not layout.has_room(index, broker):
                     full.append(broker)
-                elif count:
+                elif count or layout.quotas[layout.topic_of[index]]:
                     best, best_count = broker, count
                 else:
                     return broker
@@ -139,6 +141,10 @@ class _Placer:
                 f"too few brokers for topic {partition.place[0]} ({partition.factor or len(replicas)} replicas): only "
                 f"{counted(len(layout.brokers), 'broker')} can receive replicas",
                 "add a broker first, or lower the replication factor: `logctl topic alter NAME --replication-factor N`",
+            )
+        if fitting := [broker for broker in full if partition.size_bytes <= layout.room[broker]]:
+            return min(
+                fitting, key=lambda broker: (layout.load[broker] + partition.size_bytes) / layout.capacity[broker]
             )
         return max(full, key=layout.room.__getitem__)
 
@@ -151,8 +157,8 @@ class _Placer:
         orders = (self._by_load, layout.load), (self._by_count, layout.count)
         for order, measure in orders:
             for broker in changed:
-                del order[bisect_left(order, (measure[broker], broker))]
+                del order[bisect_left(order, (measure[broker] / layout.capacity[broker], broker))]
         layout.assign(index, replicas)
         for order, measure in orders:
             for broker in changed:
-                insort(order, (measure[broker], broker))
+                insort(order, (measure[broker] / layout.capacity[broker], broker))

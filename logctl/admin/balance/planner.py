@@ -7,13 +7,16 @@ Theory of operation
     shares       the load that each broker should have
     transfers    replicas from brokers with too much to those with too little
     search       on small clusters, the best of all plans
-    leaders      the order of replicas
+    leaders      the order of replicas: even topics, then led traffic, then the number of leaders
 
 No step undoes what an earlier step has achieved. The middle four are repeated until nothing changes, so planning again
 after the move gives nothing to do. Finding the optimum contains bin packing; a lower bound beside the plan shows how
 far from it the plan can be at most.
 
 With a second measure, transfers and search run again for it, within the tolerance of the first measure.
+
+On unequal disks, shares and even topics are in proportion to capacity; see `quotas` and `small_disks`. A plan whose
+only gain is within the noise of sizes and rates is dropped.
 
 A goal without a measure to balance, such as a drain, moves further replicas only to keep an even topic even. Without
 the goal `leaders`, leaders change only so that no topic is led less evenly than before.
@@ -26,18 +29,32 @@ from typing import Final, NamedTuple
 
 from logctl.admin.balance.evenness import TopicGaps, gaps_of
 from logctl.admin.balance.fill import fill_broker
-from logctl.admin.balance.layout import BalanceGoal, KeptBalance, PlacedPartition, ReplicaLayout, Replicas, added
-from logctl.admin.balance.leaders import balance_leaders, even_topic_leaders
-from logctl.admin.balance.missed import MissedGoal
+from logctl.admin.balance.layout import (
+    BalanceGoal,
+    KeptBalance,
+    Measure,
+    PlacedPartition,
+    ReplicaLayout,
+    Replicas,
+    added,
+)
+from logctl.admin.balance.leader_copies import copy_for_leaders
+from logctl.admin.balance.leaders import balance_leaders, even_all_leaders, even_topic_leaders
+from logctl.admin.balance.missed import MissedGoal, missed_fill, missed_goals
 from logctl.admin.balance.placement import place_demanded
+from logctl.admin.balance.quotas import unequal_capacities
 from logctl.admin.balance.search import improve
-from logctl.admin.balance.shares import Shares, are_reached, shares_of
+from logctl.admin.balance.shares import Shares, Standing, are_reached, leader_standing, noise_of, shares_of
+from logctl.admin.balance.small_disks import limit_intake, relieve_small_disks
 from logctl.admin.balance.topics import even_topics, least_topic_bytes
 from logctl.admin.balance.transfers import cheapest_first, even_out
 from logctl.client.positions import TopicPartition
 
 _ROUNDS_MAX: Final = 20
 """Shares change only when partitions get into more racks; a third round is rare."""
+_LEADER_ROUNDS_MAX: Final = 4
+_COUNT_NOISE: Final = 5
+"""A slight change of sizes or rates frees many small partitions, so leader counts have this many times the noise."""
 
 
 class BalancedReplicas(NamedTuple):
@@ -57,28 +74,79 @@ class BalancedReplicas(NamedTuple):
 def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> BalancedReplicas:
     """The moves that reach the goal, or come as near to it as sizes, racks and disks allow. Raises Declined."""
     layout = ReplicaLayout(partitions, goal)
-    least_bytes, reached = place_demanded(layout), True
+    if layout.has_unequal_disks and not goal.measures:
+        limit_intake(layout)
+    least_bytes = place_demanded(layout)
     if goal.fill is not None:
-        reached = fill_broker(layout, goal.fill, shares_of(layout)[goal.fill].target)
+        fill_broker(layout, goal.fill, shares_of(layout)[goal.fill].target)
     elif goal.by is not None and layout.brokers:
         if not goal.replace:
             even_topics(layout, layout.changed_topics(), copies_more=False)
-        for_brokers, reached = _balance_brokers(layout)
-        for_topics = sum(least_topic_bytes(layout, topic) for topic in layout.changed_topics())
-        least_bytes = max(least_bytes, for_topics, for_brokers)
-    racks = {broker: layout.racks.get(broker) for broker in (*layout.brokers, *goal.leaving)}
-    gaps_before = {
-        topic: gaps_of([layout.partitions[index].replicas for index in layout.topics[topic]], racks, layout.racks)
-        for topic in layout.changed_topics()
-    }
+        least_bytes = max(least_bytes, _balance_if_worthwhile(layout))
+    origin = [partition.replicas for partition in layout.partitions]
+    gaps_before = _gaps(layout, origin, layout.changed_topics(), goal.leaving)
     if goal.by is None and layout.brokers and not goal.replace:
         even_topics(layout, gaps_before, copies_more=False)
         even_topics(layout, [topic for topic, gaps in gaps_before.items() if _must_stay_even(layout, topic, gaps)])
-    _order_replicas(layout, gaps_before)
+    _keep_positions(layout, origin)
+    missed: tuple[MissedGoal, ...] = ()
+    if layout.brokers:
+        _choose_leaders(layout, gaps_before)
+        missed = tuple(
+            missed_goals(layout, _standings(layout)) if goal.fill is None else missed_fill(layout, goal.fill)
+        )
     changed = [(one, now) for one, now in zip(layout.partitions, layout.replicas, strict=True) if one.replicas != now]
     copied_bytes = sum(one.size_bytes * len(added(one.replicas, now)) for one, now in changed)
     moved, uneven = {one.place: now for one, now in changed}, dict(_made_uneven(layout, gaps_before))
-    return BalancedReplicas(moved, copied_bytes, least_bytes, reached, tuple(layout.brokers), uneven)
+    return BalancedReplicas(moved, copied_bytes, least_bytes, not missed, tuple(layout.brokers), uneven, missed)
+
+
+def _gaps(
+    layout: ReplicaLayout, assignment: list[Replicas], topics: Iterable[int], leaving: Iterable[int] = ()
+) -> dict[int, TopicGaps]:
+    """Return the gaps of the topics, over the brokers that take part and those in `leaving`."""
+    racks, capacities = (
+        {broker: layout.racks.get(broker) for broker in (*layout.brokers, *leaving)},
+        layout.goal.capacities,
+    )
+    if not unequal_capacities(capacities, racks):
+        capacities = {}
+    return {
+        topic: gaps_of([assignment[index] for index in layout.topics[topic]], racks, layout.racks, capacities)
+        for topic in topics
+    }
+
+
+def _standings(layout: ReplicaLayout) -> dict[Measure, Standing]:
+    standings = {}
+    for measure in layout.goal.measures:
+        if measure != layout.measure:
+            layout.measure_by(measure)
+        standings[measure] = Standing(layout.weights, dict(layout.load), shares_of(layout))
+    if layout.measure != layout.goal.by:
+        layout.measure_by(layout.goal.by)
+    return standings
+
+
+def _balance_if_worthwhile(layout: ReplicaLayout) -> int:
+    """Balance the brokers, unless the only gain is within the noise. Returns the lower bound of the copied bytes."""
+    origin = [partition.replicas for partition in layout.partitions]
+    is_needed = layout.replicas != origin or layout.goal.by == "replicas"
+    evens_topics = even_topics(layout, range(len(layout.topics)))
+    for_brokers, changed = _balance_brokers(layout, origin), layout.changed_topics()
+    if layout.outranked:
+        before, after = (
+            sum(gaps.replicas > 1 for gaps in _gaps(layout, assignment, changed).values())
+            for assignment in (origin, layout.replicas)
+        )
+        evens_topics = 2 * after < before
+    if not (is_needed or evens_topics):
+        standings = _standings(layout).values()
+        gain = max(now.gain_over(now._replace(load=layout.load_of(origin, now.weights))) for now in standings)
+        if gain <= noise_of(layout.goal):
+            layout.restore(origin)
+            return 0
+    return max(for_brokers, sum(least_topic_bytes(layout, topic) for topic in changed))
 
 
 def _must_stay_even(layout: ReplicaLayout, topic: int, before: TopicGaps) -> bool:
@@ -86,12 +154,14 @@ def _must_stay_even(layout: ReplicaLayout, topic: int, before: TopicGaps) -> boo
     return before.is_even if layout.partitions[layout.topics[topic][0]].factor == 1 else before.replicas <= 1
 
 
-def _balance_brokers(layout: ReplicaLayout) -> tuple[int, bool]:
-    """Returns the lower bound of the copied bytes, and whether every broker is within the tolerance of each measure."""
-    origin, order = [partition.replicas for partition in layout.partitions], cheapest_first(layout)
+def _balance_brokers(layout: ReplicaLayout, origin: list[Replicas]) -> int:
+    """Balance each measure of the goal, and return the lower bound of the copied bytes. Topics are even already."""
+    order = cheapest_first(layout)
     shares = _share_out(layout, order, origin)
+    if layout.measure == "bytes":
+        relieve_small_disks(layout, shares, order)
     if layout.goal.then_by is None:
-        return _least_bytes(layout, shares, order), are_reached(layout, shares)
+        return _least_bytes(layout, shares, order)
     for _ in range(_ROUNDS_MAX):
         earlier = list(layout.replicas)
         least_bytes, reached = _share_out_second(layout, shares, origin)
@@ -102,7 +172,7 @@ def _balance_brokers(layout: ReplicaLayout) -> tuple[int, bool]:
         shares = _share_out(layout, order, origin)
         if reached and layout.replicas == origin:
             break
-    return max(least_bytes, _least_bytes(layout, shares, order)), reached and are_reached(layout, shares)
+    return max(least_bytes, _least_bytes(layout, shares, order))
 
 
 def _share_out_second(layout: ReplicaLayout, first: Shares, origin: list[Replicas]) -> tuple[int, bool]:
@@ -118,7 +188,6 @@ def _share_out_second(layout: ReplicaLayout, first: Shares, origin: list[Replica
 
 
 def _share_out(layout: ReplicaLayout, order: list[int], origin: list[Replicas]) -> Shares:
-    even_topics(layout, range(len(layout.topics)))
     for _ in range(_ROUNDS_MAX):
         shares = shares_of(layout)
         has_moved, has_improved = even_out(layout, shares, order), improve(layout, shares, order, origin)
@@ -129,14 +198,52 @@ def _share_out(layout: ReplicaLayout, order: list[int], origin: list[Replicas]) 
     return shares
 
 
-def _order_replicas(layout: ReplicaLayout, gaps_before: Mapping[int, TopicGaps]) -> None:
-    for index, one in enumerate(layout.partitions):
-        if layout.replicas[index] != one.replicas:
-            layout.replicas[index] = _in_order(one.replicas, layout.replicas[index])
-    if not layout.brokers:
-        return
-    if layout.goal.leaders:
+def _keep_positions(layout: ReplicaLayout, origin: list[Replicas]) -> None:
+    for index, before in enumerate(origin):
+        if layout.replicas[index] != before:
+            layout.replicas[index] = _in_order(before, layout.replicas[index])
+
+
+def _share_leaders(layout: ReplicaLayout) -> None:
+    """Balance the leaders. Steps that depend on sizes or rates are repeated while they gain more than the noise."""
+    even_all_leaders(layout)
+    if not any(layout.traffic):
         balance_leaders(layout)
+    is_needed, noise = bool(layout.changed_topics()), noise_of(layout.goal)
+    for _ in range(_LEADER_ROUNDS_MAX if layout.goal.measures else 0):
+        origin, traffic, counts = (
+            list(layout.replicas),
+            leader_standing(layout, layout.traffic),
+            leader_standing(layout),
+        )
+        if traffic.is_reached and counts.is_reached:
+            return
+        _hand_over_and_copy(layout)
+        gain = leader_standing(layout, layout.traffic).gain_over(traffic)
+        if traffic.worst(noise) is None:  # otherwise the number of leaders must yield to the traffic
+            gain = max(gain, leader_standing(layout).gain_over(counts) / _COUNT_NOISE)
+        if not is_needed and gain <= noise:
+            layout.restore(origin)
+        if layout.replicas == origin:
+            return
+        is_needed = False
+
+
+def _hand_over_and_copy(layout: ReplicaLayout) -> None:
+    """Change leaders, and copy small partitions only where that falls short."""
+    balance_leaders(layout)
+    if not leader_standing(layout).is_reached and copy_for_leaders(layout, _standings(layout).values()):
+        origin = list(layout.replicas)
+        even_topics(layout, layout.changed_topics())
+        _balance_brokers(layout, origin)
+        _keep_positions(layout, origin)
+        even_all_leaders(layout)
+        balance_leaders(layout)
+
+
+def _choose_leaders(layout: ReplicaLayout, gaps_before: Mapping[int, TopicGaps]) -> None:
+    if layout.goal.leaders:
+        _share_leaders(layout)
     elif layout.goal.fill is not None:
         even_topic_leaders(layout, dict.fromkeys(gaps_before, 1))
     else:
@@ -144,13 +251,11 @@ def _order_replicas(layout: ReplicaLayout, gaps_before: Mapping[int, TopicGaps])
 
 
 def _made_uneven(layout: ReplicaLayout, gaps_before: Mapping[int, TopicGaps]) -> Iterator[tuple[str, str]]:
-    racks = {broker: layout.goal.racks[broker] for broker in layout.brokers}
-    for topic, before in gaps_before.items():
-        indexes = layout.topics[topic]
-        if before.replicas <= 1:
-            after = gaps_of([layout.replicas[index] for index in indexes], racks, layout.racks)
-            if after.replicas > 1 or (before.is_even and not after.is_even):
-                yield layout.partitions[indexes[0]].place[0], _obstacle(layout, indexes, after)
+    were_even = [topic for topic, before in gaps_before.items() if before.replicas <= 1]
+    for topic, after in _gaps(layout, layout.replicas, were_even).items():
+        if after.replicas > 1 or (gaps_before[topic].is_even and not after.is_even):
+            indexes = layout.topics[topic]
+            yield layout.partitions[indexes[0]].place[0], _obstacle(layout, indexes, after)
 
 
 def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str:
@@ -169,6 +274,9 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
         )
     if gaps.replicas > 1 and min(layout.room.values()) < max(one.size_bytes for one in partitions):
         return "the brokers with fewer replicas have too little free disk space"
+    lacks_intake = min(layout.intake.values()) < max(one.size_bytes for one in partitions)
+    if gaps.replicas > 1 and (lacks_intake or layout.topic_of[indexes[0]] in layout.outranked):
+        return "the disks differ in size, and an even spread would fill a disk beyond its share"
     if any(one.pinned for one in partitions):
         return "partitions without a leader cannot move"
     if gaps.replicas <= 1 and any(set(one.lagging) - layout.goal.leaving for one in partitions):

@@ -1,4 +1,7 @@
-"""Spreads the replicas of each topic evenly: no broker holds two more than a broker that could take one of them."""
+"""Spreads the replicas of each topic evenly: no broker holds two more than a broker that could take one of them.
+
+On unequal disks, only the replicas beyond a broker's quota count.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,11 @@ def even_topics(layout: ReplicaLayout, topics: Iterable[int], *, copies_more: bo
     """Returns whether a replica has moved. Without `copies_more`, only the choices of the plan are revised: the broker
     that gets a new replica, and the replica that is removed."""
     has_moved, kind = False, _Replicas if copies_more else _PlannedReplicas
-    uneven = [topic for topic in topics if max(layout.topic_count[topic].values()) > 1]
+    uneven = [
+        topic
+        for topic in topics
+        if topic not in layout.outranked and (layout.quotas[topic] or max(layout.topic_count[topic].values()) > 1)
+    ]
     for topic in sorted(uneven, key=lambda topic: -sum(layout.weights[index] for index in layout.topics[topic])):
         for brokers in _broker_groups(layout, topic):
             while _gap(layout, topic, brokers) > 1 and kind(layout, topic, brokers).level():
@@ -29,12 +36,15 @@ def least_topic_bytes(layout: ReplicaLayout, topic: int) -> int:
         for broker in partition.replicas:
             held.setdefault(broker, []).append(partition.size_bytes)
     leaving, arriving = sum(sum(held.get(broker, ())) for broker in layout.goal.leaving), 0
+    quotas = layout.quotas[topic]
     for brokers in _broker_groups(layout, topic):
         counts = [layout.topic_count[topic].get(broker, 0) for broker in brokers]
         fewest, most = min(counts), max(counts)
-        leaving += sum(sum(held[broker][: -most or None]) for broker in held.keys() & brokers)
-        for broker in brokers if fewest else ():
-            arriving += sum(one.size_bytes for one in partitions[: max(0, fewest - len(held.get(broker, ())))])
+        for broker in brokers if fewest or quotas else held.keys() & brokers:
+            sizes, quota = held.get(broker, []), quotas.get(broker, 0)
+            leaving += sum(sizes[: max(0, len(sizes) - quota - most)])
+            if (lacking := quota + fewest - len(sizes)) > 0:
+                arriving += sum(one.size_bytes for one in partitions[:lacking])
     return arriving if partitions[0].factor else max(leaving, arriving)
 
 
@@ -68,7 +78,7 @@ class _Replicas(Leveller):
         held: dict[int, list[int]] = {}
         for _, _, index, broker in sorted(costs):
             held.setdefault(broker, []).append(index)
-        super().__init__(sorted(brokers, key=layout.load.__getitem__), layout.topic_count[topic], held)
+        super().__init__(sorted(brokers, key=layout.fullness), layout.topic_count[topic], held)
 
     def _destinations(self, source: int, brokers: Iterable[int]) -> Iterator[int]:
         racks, replicas = self._layout.racks, self._layout.replicas

@@ -155,7 +155,7 @@ class _Round:
         light = [index for index in self._spare(destination, source) if kept.weights[index]]
         light.sort(key=lambda index: (weights[index] / kept.weights[index], -kept.weights[index]))
         for index in [index for index in heavy if weights[index]][:_EXCHANGES_MAX]:
-            if not self._fits(index, source, destination):
+            if not self._layout.fits(index, source, destination):
                 continue
             returned = self._counterweights(kept, index, light, source, destination)
             back = sum(weights[other] for other in returned)
@@ -179,17 +179,12 @@ class _Round:
             if missing <= 0:
                 break
             is_small_enough = kept.weights[index] <= allowed and layout.sizes[index] <= room
-            if is_small_enough and layout.topic_of[index] not in topics and self._fits(index, destination, source):
+            if is_small_enough and layout.topic_of[index] not in topics and layout.fits(index, destination, source):
                 chosen.append(index)
                 topics.add(layout.topic_of[index])
                 missing, allowed = missing - kept.weights[index], allowed - kept.weights[index]
                 room -= layout.sizes[index]
         return chosen
-
-    def _fits(self, index: int, source: int, destination: int) -> bool:
-        layout = self._layout
-        keeps_topic = layout.topic_surplus(layout.topic_of[index], source, destination) > 0
-        return keeps_topic and layout.has_room(index, destination) and layout.may_move(index, source, destination)
 
     def _spare(self, source: int, destination: int) -> list[int]:
         """The partitions of `source` whose topics stay as even when one of them moves to `destination`."""

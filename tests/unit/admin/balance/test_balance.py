@@ -5,7 +5,7 @@ from collections import Counter
 from itertools import combinations, product
 
 import pytest
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition, added
@@ -98,6 +98,8 @@ def test_no_wave_exceeds_a_disk_or_a_limit(cluster, room, per_broker, at_once):
 def test_a_small_cluster_gets_the_exhaustive_optimum(drawn):
     partitions = [PlacedPartition((f"t{at}", 0), tuple(ids[:rf]), size) for at, (ids, rf, size) in enumerate(drawn)]
     share, costs = share_of(held_bytes(partitions).total(), 3, 15), []
+    distance = max(share.missed_by(held_bytes(partitions)[broker]) for broker in (1, 2, 3))
+    assume(not 0 < distance <= 0.02 * share.target)  # within the noise, which starts no plan
     for layout in product(*(combinations([1, 2, 3], len(one.replicas)) for one in partitions)):
         pairs = list(zip(partitions, layout, strict=True))
         if not any(share.missed_by(sum(one.size_bytes for one, ids in pairs if broker in ids)) for broker in (1, 2, 3)):
