@@ -25,6 +25,7 @@ the goal `leaders`, leaders change only so that no topic is led less evenly than
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from logctl.admin.balance.evenness import TopicGaps, gaps_of
@@ -60,7 +61,8 @@ _COUNT_NOISE: Final = 5
 class BalancedReplicas(NamedTuple):
     """`moved`: the replicas of each partition that changes. `least_bytes`: what any plan has to copy that comes as near
     to the goal. `reached`: every broker is within the tolerance. `brokers`: those that take part. `made_uneven`: the
-    reason for each topic that was even and no longer is. `missed`: the goals that the plan does not reach."""
+    reason for each topic that was even and no longer is. `missed`: the goals that the plan does not reach.
+    `capacities`: those of the goal, by which topics count as even."""
 
     moved: dict[TopicPartition, Replicas]
     copied_bytes: int
@@ -69,6 +71,7 @@ class BalancedReplicas(NamedTuple):
     brokers: tuple[int, ...]
     made_uneven: dict[str, str]
     missed: tuple[MissedGoal, ...] = ()
+    capacities: Mapping[int, int] = MappingProxyType({})
 
 
 def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> BalancedReplicas:
@@ -98,7 +101,9 @@ def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> Balance
     changed = [(one, now) for one, now in zip(layout.partitions, layout.replicas, strict=True) if one.replicas != now]
     copied_bytes = sum(one.size_bytes * len(added(one.replicas, now)) for one, now in changed)
     moved, uneven = {one.place: now for one, now in changed}, dict(_made_uneven(layout, gaps_before))
-    return BalancedReplicas(moved, copied_bytes, least_bytes, not missed, tuple(layout.brokers), uneven, missed)
+    return BalancedReplicas(
+        moved, copied_bytes, least_bytes, not missed, tuple(layout.brokers), uneven, missed, goal.capacities
+    )
 
 
 def _gaps(

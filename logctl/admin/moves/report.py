@@ -77,13 +77,16 @@ def _topic_gaps(
     staying = planned.brokers if planned else running.keys() - emptied
     racks_after = {broker: running[broker].rack for broker in staying}
     racks_before = racks_after | {broker: running[broker].rack for broker in emptied & running.keys()}
+    capacities = planned.capacities if planned else {}
     before, after, racks = {}, {}, racks_of(schedule.snapshot)
     for topic, group in groupby(
         (held for held in schedule.partitions if held.place[0] in topics), lambda held: held.place[0]
     ):
         partitions = list(group)
-        before[topic] = gaps_of([held.settled for held in partitions], racks_before, racks)
-        after[topic] = gaps_of([targets.get(held.place, held.target) for held in partitions], racks_after, racks)
+        before[topic] = gaps_of([held.settled for held in partitions], racks_before, racks, capacities)
+        after[topic] = gaps_of(
+            [targets.get(held.place, held.target) for held in partitions], racks_after, racks, capacities
+        )
     return before, after
 
 

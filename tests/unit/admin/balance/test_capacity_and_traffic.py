@@ -74,7 +74,7 @@ def test_capacity_outranks_an_even_topic():
 @pytest.mark.parametrize("capacities", [{broker: 1000 + broker for broker in range(9)}, {0: 10, 1: 1000}])
 def test_nearly_equal_or_partly_unknown_capacities_change_no_plan(capacities):
     partitions, goal = layout(0, 9, 40, late=1), BalanceGoal(racks(9), "bytes")
-    assert balance(partitions, goal._replace(capacities=capacities)) == balance(partitions, goal)
+    assert balance(partitions, goal._replace(capacities=capacities)).moved == balance(partitions, goal).moved
 
 
 @seeded
