@@ -52,6 +52,8 @@ def balance_leaders(layout: ReplicaLayout) -> None:
 
 def _balance_counts(layout: ReplicaLayout, traffic: Standing) -> bool:
     """Returns whether a leader has changed."""
+    if leader_standing(layout).is_reached:
+        return False
     leaders, has_changed = _Leaders(layout, traffic), False
     for is_direct in (True, False):
         while leaders.hand_over(is_direct=is_direct):
@@ -151,8 +153,11 @@ class _Leaders:
     def _direct_path(self, source: int) -> list[int]:
         followers = (self._shared[source].keys() & self._count.keys()) - self._exhausted[source]
         for follower in sorted(sorted(followers), key=self._count.__getitem__):
-            if self._due(source, follower) and self._spare(source, follower) is not None:
-                return [source, follower]
+            if self._due(source, follower):
+                if self._spare(source, follower) is not None:
+                    return [source, follower]
+            elif not self._layout.has_unequal_disks:
+                break  # with equal shares, nothing is due to a busier follower either
         return [source]
 
     def _best_path(self, source: int, fewest: int) -> list[int]:

@@ -87,7 +87,10 @@ def leader_standing(layout: ReplicaLayout, weights: list[int] | None = None) -> 
     """Weigh the preferred leaders, by default by their number. Leading needs no disk, so shares are equal, except that
     less is expected of a broker whose disk is too small for that many partitions."""
     weights, tolerance = weights or [1] * len(layout.replicas), layout.goal.tolerance_percent
-    load = layout.load_of([replicas[:1] for replicas in layout.replicas], weights)
+    load = dict.fromkeys(layout.brokers, 0)
+    for weight, replicas in zip(weights, layout.replicas, strict=True):
+        if replicas[0] in load:
+            load[replicas[0]] += weight
     equal = share_of(sum(load.values()), len(load), tolerance)
     if not layout.has_unequal_disks:
         return Standing(weights, load, dict.fromkeys(load, equal))

@@ -14,7 +14,7 @@ from heapq import nsmallest
 from typing import Final, NamedTuple
 
 from logctl.admin.balance.layout import ReplicaLayout
-from logctl.admin.balance.shares import leader_standing
+from logctl.admin.balance.shares import Standing, leader_standing
 
 _LENGTH_MAX: Final = 6
 _CHAINS_MAX: Final = 24
@@ -38,7 +38,10 @@ class _Chain(NamedTuple):
 
 
 def balance_traffic(layout: ReplicaLayout) -> None:
-    traffic = _Traffic(layout)
+    standing = leader_standing(layout, layout.traffic)
+    if standing.is_reached:
+        return
+    traffic = _Traffic(layout, standing)
     while traffic.improve():
         pass
 
@@ -46,9 +49,9 @@ def balance_traffic(layout: ReplicaLayout) -> None:
 class _Traffic:
     """A `sign` is 1 where the first broker of a chain gives traffic, and -1 where it takes traffic."""
 
-    def __init__(self, layout: ReplicaLayout) -> None:
+    def __init__(self, layout: ReplicaLayout, standing: Standing) -> None:
         self._layout = layout
-        self._weights, self._load, self._shares = leader_standing(layout, layout.traffic)
+        self._weights, self._load, self._shares = standing
         self._of_topic = [Counter([layout.replicas[index][0] for index in indexes]) for indexes in layout.topics]
         self._electable = layout.electable()
         self._held: dict[int, list[int]] = {broker: [] for broker in layout.brokers}
