@@ -85,7 +85,7 @@ def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> Balance
     elif goal.by is not None and layout.brokers:
         if not goal.replace:
             even_topics(layout, layout.changed_topics(), copies_more=False)
-        least_bytes = max(least_bytes, _balance_if_worthwhile(layout))
+        least_bytes = max(least_bytes, _balance_replicas(layout))
     origin = [partition.replicas for partition in layout.partitions]
     gaps_before = _gaps(layout, origin, layout.changed_topics(), goal.leaving)
     if goal.by is None and layout.brokers and not goal.replace:
@@ -133,15 +133,29 @@ def _standings(layout: ReplicaLayout) -> dict[Measure, Standing]:
     return standings
 
 
-def _balance_if_worthwhile(layout: ReplicaLayout) -> int:
-    """Balance the brokers, unless the only gain is within the noise. Returns the lower bound of the copied bytes."""
-    origin = [partition.replicas for partition in layout.partitions]
+def _balance_replicas(layout: ReplicaLayout) -> int:
+    """Balance the brokers, and return the lower bound of the copied bytes."""
+    least_bytes = _balance_if_worthwhile(layout, [partition.replicas for partition in layout.partitions])
+    # A second plan would try to even the outranked topics again. What that gains belongs to this plan.
+    for _ in range(_ROUNDS_MAX if layout.outranked else 0):
+        origin, outranked, layout.outranked = list(layout.replicas), layout.outranked, set()
+        next_bytes = _balance_if_worthwhile(layout, origin)
+        layout.outranked |= outranked
+        if layout.replicas == origin:
+            break
+        least_bytes = next_bytes
+    return least_bytes
+
+
+def _balance_if_worthwhile(layout: ReplicaLayout, origin: list[Replicas]) -> int:
+    """Balance the brokers, unless the gain over `origin` is within the noise. Returns the lower bound of the bytes."""
     is_needed = layout.replicas != origin or layout.goal.by == "replicas"
     evens_topics = even_topics(layout, range(len(layout.topics)))
     for_brokers, changed = _balance_brokers(layout, origin), layout.changed_topics()
     if layout.outranked:
+        differing = {layout.topic_of[index] for index, ids in enumerate(origin) if ids != layout.replicas[index]}
         before, after = (
-            sum(gaps.replicas > 1 for gaps in _gaps(layout, assignment, changed).values())
+            sum(gaps.replicas > 1 for gaps in _gaps(layout, assignment, differing).values())
             for assignment in (origin, layout.replicas)
         )
         evens_topics = 2 * after < before
