@@ -19,6 +19,7 @@ from logctl.tui.data.cluster_state import (
     current_incidents,
     is_muted,
     shown_causes,
+    shown_incidents,
     state_of,
 )
 from logctl.tui.data.collect import Item, PolledSource
@@ -48,6 +49,11 @@ _VIEWS_OF_COMMANDS: Final = {
 _EFFECTS_SHOWN: Final = 200
 
 
+def title_cells(store: ReadingStore) -> int:
+    """Return the room that the titles get before the other columns: enough for the longest name and a verdict."""
+    return max([72, *(len(incident["subject"]) + 30 for incident in shown_incidents(store))])
+
+
 def cause_columns(store: ReadingStore) -> list[TableColumn]:
     """A narrow window leaves out the detail, and then the remedy, which the line of keys names too."""
 
@@ -74,7 +80,14 @@ def cause_columns(store: ReadingStore) -> list[TableColumn]:
 
     return [
         TableColumn(
-            "CAUSE", title, title, style=_role, field="title", least=72, spans=_title_spans, short_text=short_title
+            "CAUSE",
+            title,
+            title,
+            style=_role,
+            field="title",
+            least=title_cells(store),
+            spans=_title_spans,
+            short_text=short_title,
         ),
         TableColumn("DETAIL", detail, lambda incident: incident["detail"], spare=2, least=34),
         TableColumn("REMEDY", remedy, remedy, spare=1, least=22, style=lambda incident: MUTED),
@@ -195,6 +208,9 @@ class CausesView(ResourceView):
 
     def columns(self) -> Sequence[TableColumn]:
         return cause_columns(self.store)
+
+    def layout_key(self) -> int:
+        return title_cells(self.store)
 
     def actions_for(self, item: Item | None) -> Sequence[Action]:
         return () if item is None else [*remedy_actions(item), *mute_actions(item)]

@@ -37,7 +37,7 @@ from logctl.tui.data.trends import GROUP_LAG, TOPIC_WRITES, Trend
 from logctl.tui.panes.overview import OverviewCharts
 from logctl.tui.screens.audit import UNDO, change_style, change_time
 from logctl.tui.screens.brokers import broker_remedies, broker_state_column, load_columns
-from logctl.tui.screens.causes import cause_columns, incident_rows, remedy_actions
+from logctl.tui.screens.causes import cause_columns, incident_rows, remedy_actions, title_cells
 from logctl.tui.screens.groups import STUCK_RECORD
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import (
@@ -193,6 +193,9 @@ class Overview(ResourceView):
 
     def columns(self) -> Sequence[TableColumn]:
         return cause_columns(self.store)
+
+    def layout_key(self) -> int:
+        return title_cells(self.store)
 
     def items(self) -> Sequence[Item]:
         causes = incident_rows(self.store)

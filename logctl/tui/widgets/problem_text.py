@@ -19,6 +19,7 @@ _SHORT_PHRASES: Final = {
     "is delayed by a burst": "burst-delayed",
     "is stalled before its first commit": "no commit",
     "is stalled and keeps restarting": "restarts",
+    "may be stalled": "stalled?",
     "keeps rebalancing": "rebalances",
     "keeps reading the same records": "loops",
     "is falling behind": "slow",
