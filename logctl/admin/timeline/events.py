@@ -43,7 +43,7 @@ def group_events(log: GroupLog, timeline: Timeline) -> list[GroupEvent]:
     """Return the events in the order of time. The timeline has seconds since 1970, and its period begins at the second
     sample."""
     times_ms = [round(sample.at_s * 1000) for sample in timeline.samples]
-    places, interval_ms = timeline.places, _commit_interval_ms(log)
+    places, interval_ms = timeline.places, commit_interval_ms(log)
     pause_ms = max(_MIN_STOP_MS, _STOP_INTERVALS * interval_ms)
     rests = [
         (stop, resumption)
@@ -89,7 +89,7 @@ def rewinds(log: GroupLog, places: Iterable[TopicPartition]) -> Iterator[Partiti
                 yield PartitionEvent(later.at_ms, place, earlier.offset - later.offset, is_exact)
 
 
-def _commit_interval_ms(log: GroupLog) -> int:
+def commit_interval_ms(log: GroupLog) -> int:
     """Return the usual time between two commits of the group's busiest partition."""
     pauses_ms = ([b.at_ms - a.at_ms for a, b in pairwise(commits)] for commits in log.commits.values())
     return min((median_low(pauses) for pauses in pauses_ms if len(pauses) > 1), default=_DEFAULT_INTERVAL_MS)

@@ -10,7 +10,7 @@ from itertools import groupby
 from types import MappingProxyType
 from typing import NamedTuple
 
-from logctl.admin.timeline.events import GroupEvent, group_events, rewinds
+from logctl.admin.timeline.events import GroupEvent, commit_interval_ms, group_events, rewinds
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.admin.timeline.past_commits import Offsets
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
@@ -46,6 +46,7 @@ class OffsetHistory(NamedTuple):
     events: Sequence[GroupEvent]
     notes: Sequence[str] = ()
     failures: Mapping[str, LogctlError] = MappingProxyType({})
+    commit_interval_ms: int = 0
 
     @property
     def step_ms(self) -> int:
@@ -92,7 +93,9 @@ def history_of(times_ms: Sequence[int], ends: Offsets, committed: Offsets, log: 
             gaps |= unknown
         is_minimum = lag is not None and bool(_unstarted(sample))
         points.append(Point(times_ms[index], produce_rate, commit_rate, lag, tuple(sorted(gaps)), is_minimum))
-    return OffsetHistory(timeline, points, group_events(log, timeline) if log else ())
+    if log is None:
+        return OffsetHistory(timeline, points, ())
+    return OffsetHistory(timeline, points, group_events(log, timeline), commit_interval_ms=commit_interval_ms(log))
 
 
 def known(offset: int | GapReason) -> int:

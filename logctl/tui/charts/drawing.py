@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Final, NamedTuple
 
+from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import UNKNOWN, count_text, rate_count_text, rate_text
 from logctl.admin.timeline import chart as plots
 from logctl.admin.timeline.dots import DOT_COLUMNS
-from logctl.tui.charts.marks import TimeMark, clock_text
+from logctl.tui.charts.marks import CHANGE, ONSET, TimeMark, clock_text
 from logctl.tui.data.series import Series, even_bounds_s
 from logctl.tui.data.time_window import TimeWindow
-from logctl.tui.widgets.columns import ACCENT, GOOD, MUTED, STRONG, WARNING
-from logctl.tui.widgets.styled import KEY, Line, Span, cut, width_of
+from logctl.tui.widgets.columns import ACCENT, GOOD, MUTED, STRONG, WARNING, shortened
+from logctl.tui.widgets.styled import KEY, Line, Span, width_of
 
 _ROLES: Final[Mapping[plots.Role, str]] = {
     "text": "", "axis": MUTED, "gap": MUTED, "mark": KEY, "cursor": STRONG,
@@ -85,7 +86,7 @@ class Chart(NamedTuple):
                 plots.Line("", curve.role, tuple(value and value / size for value in values))
                 for curve, values in zip(self.curves, columns, strict=True)
             ),
-            tuple((round(mark.at_s * 1000), mark.sign) for mark in marks if mark.at_s >= bounds_s[0]),
+            tuple(_placed(marks, bounds_s)),
             None if cursor_s is None or cursor_s < bounds_s[0] else round(cursor_s * 1000),
             suffix,
         )
@@ -100,7 +101,7 @@ class Chart(NamedTuple):
             figures += [(f"  {sample} {name} " if name else "  ", _ROLES[role])]
             figures += [(UNKNOWN if value is None else self.unit.text(value), STRONG)]
         room = width - width_of(figures)
-        heading = [*cut([(self.title, KEY)], room), *figures]
+        heading = [(shortened(neutral(self.title), max(1, room)), KEY), *figures]
         if room < min(len(self.title), _LEAST_TITLE_CELLS):
             heading = [(figures[0][0].lstrip(), figures[0][1]), *figures[1:]]
         for text, style in self.remarks if cursor_s is None else [(f"at {clock_text(cursor_s)}", MUTED)]:
@@ -115,6 +116,15 @@ class ChartSet(NamedTuple):
     charts: Sequence[Chart] = ()
     marks: Sequence[TimeMark] = ()
     notes: Sequence[Span] = ()
+
+
+def _placed(marks: Sequence[TimeMark], bounds_s: Sequence[float]) -> Iterator[tuple[int, str]]:
+    """Yield the marks within the chart. An onset moves to the next column rather than hide the change before."""
+    column_s = (bounds_s[-1] - bounds_s[1]) / (len(bounds_s) // DOT_COLUMNS - 1)
+    for at_s, sign, _, _ in marks:
+        causes = (mark for mark in marks if mark.sign == CHANGE and mark.at_s <= at_s) if sign == ONSET else ()
+        if at_s >= bounds_s[0]:
+            yield round(max([at_s, *(mark.at_s + column_s for mark in causes)]) * 1000), sign
 
 
 @lru_cache(maxsize=16)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
 from typing import Final, NamedTuple
@@ -16,8 +16,10 @@ from logctl.tui.widgets.columns import MUTED, STRONG, WARNING
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, cut, width_of
 
 CHANGE: Final = "◆"
+OTHER_CHANGE: Final = "◇"
 ONSET: Final = "▲"
 _REBALANCE: Final = "B"
+_ALIKE_MAX: Final = 3
 _CAUSE_S: Final = 120.0
 """A mark this close to an onset may be its cause."""
 
@@ -35,35 +37,60 @@ def clock_text(at_s: float) -> str:
     return time.strftime("%H:%M:%SZ", time.gmtime(at_s))
 
 
-def time_marks(store: ReadingStore, past: Item | None = None) -> list[TimeMark]:
-    """Return the changes in the charts' span, with the events of a group's past. In one column of a chart, a later mark
-    of the list hides an earlier mark."""
+def time_marks(
+    store: ReadingStore, past: Item | None = None, is_related: Callable[[str], bool] = lambda resource: True
+) -> list[TimeMark]:
+    """Return the changes in the charts' span, with the events of a group's past. `is_related` gets a resource such as
+    'topic orders'. In one column of a chart, a later mark of the list hides an earlier mark."""
     events, onsets = (past["events"], past["onsets"]) if past else ((), ())
-    marks = [TimeMark(at_ms / 1000, sign, text) for at_ms, sign, text in events]
-    marks.sort(key=lambda mark: mark.sign != _REBALANCE)
-    marks += (TimeMark(at_ms / 1000, ONSET, f"lag began to grow{why and ': '}{why}") for at_ms, why in onsets)
     since_s = store.now_s() - store.window.span_s
-    return [mark for mark in (*marks, *_change_marks(store)) if mark.at_s >= since_s]
+    marks = _without_repeats([TimeMark(ms / 1000, sign, text) for ms, sign, text in events if ms / 1000 >= since_s])
+    marks += (TimeMark(at_ms / 1000, ONSET, f"lag began to grow{why and ': '}{why}") for at_ms, why in onsets)
+    marks += _change_marks(store, is_related)
+    return sorted((mark for mark in marks if mark.at_s >= since_s), key=_importance)
 
 
-def _change_marks(store: ReadingStore) -> Iterator[TimeMark]:
+def _importance(mark: TimeMark) -> int:
+    return {OTHER_CHANGE: -2, _REBALANCE: -1, CHANGE: 1, ONSET: 2}.get(mark.sign, 0)
+
+
+def _without_repeats(events: Sequence[TimeMark]) -> list[TimeMark]:
+    """Keep the first and the last of many events of a kind. A throttled consumer rests after each fetch."""
+    kept = []
+    for sign in dict.fromkeys(event.sign for event in events):
+        alike = [event for event in events if event.sign == sign]
+        if len(alike) > _ALIKE_MAX:
+            ends = {"first": alike[0], "last": alike[-1]}
+            alike = [event._replace(text=f"{event.text} ({end} of {len(alike):,})") for end, event in ends.items()]
+        kept += alike
+    return kept
+
+
+def _change_marks(store: ReadingStore, is_related: Callable[[str], bool]) -> Iterator[TimeMark]:
     for change in store.items(CHANGES.name):
         state = "" if change["state"] == "done" else f" ({change['state']})"
         text = f"{change['title']}{state}, by {change.get('login') or change['by']}"
+        sign = OTHER_CHANGE if change.get("affects") and not any(map(is_related, change["affects"])) else CHANGE
         with suppress(ValueError):
-            yield TimeMark(datetime.fromisoformat(change["at"]).timestamp(), CHANGE, text, change)
+            yield TimeMark(datetime.fromisoformat(change["at"]).timestamp(), sign, text, change)
+
+
+def listed_marks(marks: Sequence[TimeMark], cursor_s: float | None) -> list[TimeMark]:
+    """Leave out the changes of other resources, which would look like a cause, unless the cursor is in use."""
+    return [mark for mark in marks if mark.sign != OTHER_CHANGE or cursor_s is not None]
 
 
 def mark_lines(marks: Sequence[TimeMark], cursor_s: float | None, width: int, height: int) -> list[Line]:
-    """List the marks nearest to the cursor, or else the last onset with its neighbours, and then the newest marks."""
+    """List the marks nearest to the cursor. Without a cursor, prefer the last onset and what happened at that time."""
     onset_s = max((mark.at_s for mark in marks if mark.sign == ONSET), default=0.0)
 
     def rank(mark: TimeMark) -> tuple[float, ...]:
         if cursor_s is not None:
             return (abs(mark.at_s - cursor_s),)
-        return min(_CAUSE_S, abs(mark.at_s - onset_s)), mark.sign != ONSET, mark.sign == _REBALANCE, -mark.at_s
+        distance_s = min(_CAUSE_S, abs(mark.at_s - onset_s))
+        return distance_s == _CAUSE_S, -_importance(mark), distance_s, -mark.at_s
 
-    shown = sorted(sorted(marks, key=rank)[:height], key=lambda mark: mark.at_s)
+    shown = sorted(sorted(listed_marks(marks, cursor_s), key=rank)[:height], key=lambda mark: mark.at_s)
     lines = [_line(mark, mark.at_s == cursor_s) for mark in shown]
     more = f"  and {counted(len(marks) - len(shown), 'more mark')}"
     if lines and len(shown) < len(marks) and width_of(lines[-1]) + len(more) <= width:
@@ -72,5 +99,5 @@ def mark_lines(marks: Sequence[TimeMark], cursor_s: float | None, width: int, he
 
 
 def _line(mark: TimeMark, is_selected: bool) -> Line:
-    sign = f"{mark.sign} ", f"{WARNING} {STRONG}" if mark.sign == ONSET else KEY
+    sign = (f"{ONSET}~", f"{WARNING} {STRONG}") if mark.sign == ONSET else (f"{mark.sign} ", KEY)
     return [sign, (clock_text(mark.at_s), f"{KEY} {REVERSED}" if is_selected else MUTED), (f" {mark.text}", "")]

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from logctl.tui.charts.drawing import PER_SECOND, RECORDS, Chart, ChartSet, Curve
-from logctl.tui.charts.marks import time_marks
+from logctl.tui.charts.marks import clock_text, time_marks
 from logctl.tui.data.collect import PolledSource
 from logctl.tui.data.past import LAG_PASTS, cluster_past, group_past, past_series
 from logctl.tui.data.series import Series
@@ -14,6 +15,8 @@ from logctl.tui.data.store import ReadingStore
 from logctl.tui.data.trends import GROUP_LAG, GROUP_READS, GROUP_WRITES, TOPIC_WRITES
 from logctl.tui.widgets.columns import MUTED, WARNING
 from logctl.tui.widgets.styled import Span
+
+_OLD_S: Final = 60.0
 
 
 def group_charts(store: ReadingStore, group: str, title: str = "Lag") -> ChartSet:
@@ -27,10 +30,20 @@ def group_charts(store: ReadingStore, group: str, title: str = "Lag") -> ChartSe
     remarks = [("or more", WARNING)] if (store.item(LAG.name, group) or {}).get("total_lag_is_minimum") else []
     remarks += [(f"peak {RECORDS.text(peak)}", MUTED)] if peak > (lag.newest or 0) else []
     charts = [
-        Chart(title, RECORDS, [Curve(lag, "lag")], [*loading_remarks(store, source), *remarks]),
+        Chart(
+            title, RECORDS, [Curve(lag, "lag")], [*loading_remarks(store, source), *age_remarks(store, lag), *remarks]
+        ),
         Chart("Records", PER_SECOND, [Curve(writes, "writes", "writes"), Curve(reads, "reads", "reads")]),
     ]
-    return ChartSet(charts, time_marks(store, store.item(source.name, group)), past_notes(store, source, group))
+    past = store.item(source.name, group)
+    topics = past["topics"] if past else ()
+    own = {f"group {group}", *(f"topic {topic}" for topic in topics)}
+    clients = {f"client {row['client_id']}" for row in (store.item(LAG.name, group) or {}).get("partitions", ())}
+
+    def is_related(resource: str) -> bool:
+        return resource in own | clients or (resource.startswith("client ") and not clients)
+
+    return ChartSet(charts, time_marks(store, past, is_related), past_notes(store, source, group))
 
 
 def coarse_lag(store: ReadingStore, group: str) -> Series:
@@ -52,6 +65,12 @@ def continued(past: Series, own: Series) -> Series:
 def loading_remarks(store: ReadingStore, source: PolledSource) -> Sequence[Span]:
     reading = store.reading(source.name)
     return [("reading the past…", MUTED)] if reading.value is None and reading.error is None else []
+
+
+def age_remarks(store: ReadingStore, series: Series) -> Sequence[Span]:
+    """Return the time of a last value that is no longer the present value."""
+    is_old = series.newest is not None and store.now_s() - series.times_s[-1] > _OLD_S
+    return [(f"at {clock_text(series.times_s[-1])}", WARNING)] if is_old else []
 
 
 def past_notes(store: ReadingStore, source: PolledSource, name: str) -> Sequence[Span]:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from logctl.tui.charts.drawing import ChartSet
-from logctl.tui.charts.marks import mark_lines
+from logctl.tui.charts.marks import listed_marks, mark_lines
 from logctl.tui.data.time_window import TimeWindow
 from logctl.tui.widgets.columns import GAP, MUTED
 from logctl.tui.widgets.styled import Line, side_by_side, table_lines
@@ -40,7 +40,7 @@ def pane_lines(detail: Detail, shown: ChartSet, window: TimeWindow, width: int, 
     wanted = {
         "text": len(detail.lines),
         "charts": _CHART_ROW_LINES[1] * len(shown.charts),
-        "marks": len(shown.marks),
+        "marks": len(listed_marks(shown.marks, window.cursor_s)),
         "notes": len(shown.notes),
         "tables": sum(map(_wanted_lines, table_rows)),
     }

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from logctl.admin.listings.units import rate_text
 from logctl.tui.charts.drawing import PER_SECOND, Chart, ChartSet, Curve
 from logctl.tui.charts.marks import time_marks
-from logctl.tui.charts.pasts import group_charts, loading_remarks, past_notes, topic_writes
+from logctl.tui.charts.pasts import age_remarks, group_charts, loading_remarks, past_notes, topic_writes
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.past import cluster_past, group_past, lag_pasts
 from logctl.tui.data.sources import HEALTH, LAG
@@ -40,11 +40,12 @@ class OverviewCharts(NamedTuple):
     def shown(self) -> ChartSet:
         store, topic, group = self
         source = cluster_past(store, store.window.span_s)
+        rates = topic_writes(store, topic, store.window.span_s)
         writes = Chart(
             f"Writes to {topic}" if topic else "All writes",
             PER_SECOND,
-            [Curve(topic_writes(store, topic, store.window.span_s), "writes")],
-            [*loading_remarks(store, source), *(() if topic else self._byte_rates())],
+            [Curve(rates, "writes")],
+            [*loading_remarks(store, source), *age_remarks(store, rates), *(() if topic else self._byte_rates())],
         )
         charts, marks, notes = (
             ChartSet((), time_marks(store)) if group is None else group_charts(store, group, f"Lag of {group}")

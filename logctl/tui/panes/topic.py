@@ -66,7 +66,8 @@ def traffic_charts(store: ReadingStore, topic: str, title: str = "Writes") -> Ch
         if (rate := topic_rate(store, direction, topic)) is not None and not store.is_stale(HEALTH)
     ]
     chart = Chart(title, PER_SECOND, [Curve(writes, "writes")], [*loading, *byte_rates])
-    return ChartSet([chart], time_marks(store), notes)
+    marks = time_marks(store, None, lambda resource: resource == f"topic {topic}" or resource.startswith("client "))
+    return ChartSet([chart], marks, notes)
 
 
 class TopicPane(NamedTuple):

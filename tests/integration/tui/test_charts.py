@@ -42,8 +42,10 @@ def test_a_group_has_its_events_and_the_change_at_the_cursor_is_undone(node):
     assert run_command(*quota).code == 0
     with dashboard(node.address, "groups", size=(140, 40)) as dash:
         dash.wait_for("rewound: by 300 records in orders:0")
-        assert re.search("└[─┬W]+◆", dash.wait_for("change the quota of client-id billing"))
-        dash.press("shift+left", "u")
+        dash.wait_for("more mark")  # the group has no member with the quota's client id
+        dash.press("shift+left")
+        assert re.search(r"◇ \S+ change the quota of client-id billing", dash.text())
+        dash.press("u")
         dash.wait_for("go ahead")
         dash.press("y")
         dash.wait_for(": done")

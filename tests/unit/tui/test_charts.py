@@ -7,11 +7,12 @@ from hypothesis import strategies as st
 from logctl.admin.listings.columns import plain
 from logctl.tui.charts.drawing import BYTES_PER_SECOND, PER_SECOND, RECORDS, Chart, ChartSet, Curve
 from logctl.tui.charts.keys import moved_cursor
-from logctl.tui.charts.marks import CHANGE, ONSET, TimeMark, mark_lines
+from logctl.tui.charts.marks import CHANGE, ONSET, TimeMark, mark_lines, time_marks
 from logctl.tui.charts.pasts import continued
 from logctl.tui.charts.sparklines import sparkline
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.series import Series
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.data.time_window import SPANS_S, TimeWindow
 from logctl.tui.data.trends import GROUP_LAG, SPAN_S, Trend
 from logctl.tui.panes.layout import pane_lines, pane_table_lines
@@ -126,9 +127,25 @@ def test_the_cursor_stops_at_each_mark_and_leaves_at_the_present():
 
 def test_the_change_at_the_onset_is_listed_before_newer_changes():
     marks = [TimeMark(NOON_S, CHANGE, "quota"), TimeMark(NOON_S + 9, ONSET, "lag"), TimeMark(NOON_S + 500, CHANGE, "")]
-    assert texts(mark_lines(marks, None, 60, 2)) == ["◆ 12:00:00Z quota", "▲ 12:00:09Z lag  and 1 more mark"]
+    assert texts(mark_lines(marks, None, 60, 2)) == ["◆ 12:00:00Z quota", "▲~12:00:09Z lag  and 1 more mark"]
 
 
 def test_a_burst_just_before_the_first_own_read_keeps_its_records():
     past, own = Series([0, 10, 20], [5, 5, 1005]), Series([18, 21, 30], [5, 5, 5])
     assert continued(past, own).means([0, 30]) == (pytest.approx(5 + 10_000 / 30),)
+
+
+def test_repeated_stops_and_other_changes_do_not_hide_the_quota():
+    store = ReadingStore(lambda: NOON_S + 600)
+    change = {"at": "1970-01-01T12:00:00Z", "state": "done", "by": "ana"}
+    changes = [change | {"name": name, "title": f"limit {name}", "affects": [f"client {name}"]} for name in "ba"]
+    store.put(Reading("changes", ReadItems(changes), NOON_S))
+    stops = [[(NOON_S + 4 + 20 * number) * 1000, "S", "stopped"] for number in range(20)]
+    marks = time_marks(store, {"events": stops, "onsets": [[(NOON_S + 5) * 1000, ""]]}, "client a".__eq__)
+    assert texts(mark_lines(marks, None, 80, 3)) == [
+        "◆ 12:00:00Z limit a, by ana",
+        "S 12:00:04Z stopped (first of 20)",
+        "▲~12:00:05Z lag began to grow  and 2 more marks",
+    ]
+    chart = Chart("Lag", RECORDS, [Curve(Series([NOON_S + 600], [1]), "lag")])
+    assert "◆▲" in texts(chart.lines(TimeWindow(), marks, 40, 5))[-1]

@@ -32,12 +32,13 @@ def history(seed, writes=lambda at_s: 100, capacity=lambda at_s: 200, commit_s=5
         ({"capacity": lambda at_s: 0 if 300 <= at_s < 400 else 200}, "reads fell from"),
         ({"writes": lambda at_s: 2000 if 300 <= at_s < 340 else 100}, "writes rose from"),
         ({"writes": lambda at_s: 50_000 if at_s == 303 else 100}, "writes rose from"),
+        ({"writes": lambda at_s: 100 + 35 * (at_s >= 300), "capacity": lambda at_s: 200 * (at_s < 300)}, "reads fell"),
     ],
-    ids=["a quota", "a stop", "a burst", "one large write"],
+    ids=["a quota", "a stop", "a burst", "one large write", "a stall in a busier minute"],
 )
 def test_the_onset_has_its_time_and_its_reason(incident, reason):
     for seed in range(30):
-        [onset] = lag_onsets(history(seed, **incident))
+        [onset] = lag_onsets(history(seed, **incident), 5)
         assert 300_000 <= onset.at_ms <= 320_000
         assert onset.reason.startswith(reason)
         assert ", and" not in onset.reason
@@ -49,4 +50,6 @@ def test_the_onset_has_its_time_and_its_reason(incident, reason):
     ids=["keeps up", "rare commits", "idle", "behind from the start"],
 )
 def test_no_onset_is_invented(group):
-    assert [onset for seed in range(30) for onset in lag_onsets(history(seed, **group))] == []
+    for seed in range(30):
+        for points in (history(seed, **group), history(seed, **group)[-20:]):
+            assert lag_onsets(points, group.get("commit_s", 5)) == []
