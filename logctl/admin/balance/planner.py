@@ -159,10 +159,12 @@ def _balance_if_worthwhile(layout: ReplicaLayout, origin: list[Replicas]) -> int
             for assignment in (origin, layout.replicas)
         )
         evens_topics = 2 * after < before
-    if not (is_needed or evens_topics):
-        standings = _standings(layout).values()
-        gain = max(now.gain_over(now._replace(load=layout.load_of(origin, now.weights))) for now in standings)
-        if gain <= noise_of(layout.goal):
+    if not is_needed and (layout.outranked or not evens_topics):
+        pairs = [(now._replace(load=layout.load_of(origin, now.weights)), now) for now in _standings(layout).values()]
+        has_gain = evens_topics or max(now.gain_over(earlier) for earlier, now in pairs) > noise_of(layout.goal)
+        # Evening an outranked topic and relieving the disk again can end worse than the start.
+        distance_before, distance = (sum(map(standing.distance, layout.brokers)) for standing in pairs[0])
+        if not has_gain or (layout.outranked and distance > distance_before):
             layout.restore(origin)
             return 0
     return max(for_brokers, sum(least_topic_bytes(layout, topic) for topic in changed))
