@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.units import duration_text
-from logctl.tui.charts.marks import TimeMark, clock_text, time_marks
+from logctl.tui.charts.marks import CHANGE, ONSET, TimeMark, clock_text, time_marks
 from logctl.tui.control.actions import Action, Dashboard
 from logctl.tui.data.collect import Item
 from logctl.tui.data.store import ReadingStore
@@ -29,9 +29,10 @@ def _next_span(dashboard: Dashboard, items: Sequence[Item]) -> None:
 def moved_cursor(
     window: TimeWindow, now_s: float, marks: Sequence[TimeMark], direction: int, *, to_mark: bool = False
 ) -> TimeWindow:
-    """Return the window with the cursor on the next mark or round time. Past the present, the cursor is removed."""
+    """Return the window with the cursor on the next mark or round time. Past the present, the cursor is removed.
+    `to_mark`: stop only at onsets and at related changes."""
     step_s, at_s = window.span_s // _CURSOR_STEPS, window.cursor_s or now_s + 1
-    stops_s = [mark.at_s for mark in marks]
+    stops_s = [mark.at_s for mark in marks if not to_mark or mark.sign in (CHANGE, ONSET)]
     if not to_mark:
         stops_s += [(now_s // step_s - back) * step_s for back in range(_CURSOR_STEPS)]
     if direction < 0:
@@ -44,7 +45,7 @@ def _move(direction: int, to_mark: bool, dashboard: Dashboard, items: Sequence[I
     marks = app.view.charts(app.current_row).marks if app.current_row else time_marks(app.store)
     window = moved_cursor(app.store.window, app.store.now_s(), marks, direction, to_mark=to_mark)
     if direction < 0 and window == app.store.window:
-        app.say(f"the charts have no earlier {'mark' if to_mark else 'time'}; t changes their span")
+        app.say(f"the charts have no earlier {'◆ or ▲' if to_mark else 'time'}; t changes their span")
     app.show_window(window)
 
 
@@ -58,8 +59,8 @@ CHART_ACTIONS: Final = (
     Action("charts.span", "Time span", _next_span, "t"),
     Action("charts.earlier", "Chart cursor", partial(_move, -1, False), "left"),
     Action("charts.later", "Chart cursor forward", partial(_move, 1, False), "right", hint=False),
-    Action("charts.mark-before", "Cursor to previous mark", partial(_move, -1, True), "shift+left", hint=False),
-    Action("charts.next-mark", "Cursor to next mark", partial(_move, 1, True), "shift+right", hint=False),
+    Action("charts.mark-before", "Previous ◆ or ▲", partial(_move, -1, True), "shift+left", hint=False),
+    Action("charts.next-mark", "Next ◆ or ▲", partial(_move, 1, True), "shift+right", hint=False),
 )
 
 
@@ -78,7 +79,7 @@ def with_chart_actions(own: Sequence[Action], store: ReadingStore, *, hint: bool
 def window_hints(store: ReadingStore) -> Line:
     """Return the span and the keys, for the frame of the charts."""
     span_s, cursor_s = store.window
-    hints = [("t", duration_text(span_s * 1000)), *[("←→", "cursor")] * (not store.is_replay), ("shift+←→", "marks")]
+    hints = [("t", duration_text(span_s * 1000)), *[("←→", "cursor")] * (not store.is_replay), ("shift+←→", "to ◆ ▲")]
     if cursor_s is None:
         return [*key_hints(hints), ("  UTC", MUTED)]
     return [*key_hints([*hints, ("esc", "now")]), (f"  {clock_text(cursor_s)}", MUTED)]

@@ -61,7 +61,7 @@ def _affected(record: JournalledPlan) -> list[str]:
 def _resource(kind: str, name: str) -> str:
     if kind == "quota" and (client := _ONE_CLIENT.search(name)):
         return f"client {client[1]}"
-    return f"{kind} {name}" if kind in ("topic", "group") else ""
+    return f"{kind} {name}" if kind in ("topic", "group", "sharing") else ""
 
 
 _feeds: Final[dict[str | None, _JournalFeed]] = {}

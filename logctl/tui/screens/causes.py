@@ -75,7 +75,7 @@ def cause_columns(store: ReadingStore) -> list[TableColumn]:
         if is_muted(incident):
             return f"muted until {time.strftime('%Y-%m-%d %H:%M', time.localtime(incident['muted_until_ms'] / 1000))}"
         if incident.get("repeats_remedy"):
-            return ""
+            return "  as above"
         return neutral(_checklist(incident, store.is_read_only) or incident.get("progress", ""))
 
     return [

@@ -64,6 +64,8 @@ def panel_heights(height: int, causes: int, brokers: int, listed: int = 0) -> Pa
     left -= of_brokers
     if left < 5:
         return PanelHeights(of_causes + left, 0, of_brokers, 0, 0)
+    if 7 <= left <= 9:  # the charts with their marks say more than lists of one row
+        return PanelHeights(of_causes, left, of_brokers, 0, 0)
     changes = 6 if left >= 26 else 0
     charts = min(20, max(LEAST_CHART_LINES, (left - changes) * 3 // 5)) if left >= 9 else 0
     if charts and listed:

@@ -1,6 +1,5 @@
 """Charts that open with the past of a real node."""
 
-import re
 import time
 
 import pytest
@@ -38,15 +37,16 @@ def test_the_overview_reads_the_writes_of_half_an_hour_ago(node):
 def test_a_group_has_its_events_and_the_change_at_the_cursor_is_undone(node):
     for offset in (500, 200):
         Committed(node.address, "billing").put("orders", {0: offset})
+    assert run_command("topic", "alter", "orders", "--config", "retention.ms=99d", "-y", "-b", node.address).code == 0
     quota = "quota", "set", "consumer_byte_rate=4KiB", "--client", "billing", "-y", "-b", node.address
     assert run_command(*quota).code == 0
+    assert "retention.ms" in run_command("topic", "describe", "orders", "-b", node.address).out
     with dashboard(node.address, "groups", size=(140, 40)) as dash:
         dash.wait_for("rewound: by 300 records in orders:0")
         dash.wait_for("more mark")  # the group has no member with the quota's client id
-        dash.press("shift+left")
-        assert re.search(r"◇ \S+ change the quota of client-id billing", dash.text())
-        dash.press("u")
+        dash.press("shift+left", "u")
         dash.wait_for("go ahead")
         dash.press("y")
         dash.wait_for(": done")
-    assert "billing" not in run_command("quota", "list", "-b", node.address).out
+    assert "retention.ms" not in run_command("topic", "describe", "orders", "-b", node.address).out
+    assert "billing" in run_command("quota", "list", "-b", node.address).out

@@ -16,6 +16,7 @@ from logctl.tui.data.collect import Collector, Reading, ReadItems
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.data.trends import GROUP_LAG, TOPIC_WRITES
+from logctl.tui.panes.layout import LEAST_CHART_LINES
 from logctl.tui.screens.messages import Messages
 from logctl.tui.screens.overview import Overview
 from logctl.tui.screens.readers import reader_item
@@ -299,6 +300,11 @@ def test_the_panels_fill_the_height_and_causes_always_have_a_row(height, causes,
 
 def test_every_panel_but_the_changes_fits_80x24_with_three_causes():
     assert all(panel_heights(21, 3, 3)[:4])
+
+
+@pytest.mark.parametrize("causes", range(7))
+def test_the_charts_have_a_line_for_their_marks_at_80x24(causes):
+    assert panel_heights(21, causes, 3).charts > LEAST_CHART_LINES
 
 
 @pytest.mark.parametrize("active", range(9))
