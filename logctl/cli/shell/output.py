@@ -242,9 +242,9 @@ def _json_pieces(document: object) -> Iterator[str]:
 
 
 def as_yaml(document: object) -> str:
-    import yaml
+    from logctl.common.files.yaml_dump import dump_yaml
 
-    return yaml.safe_dump(document, sort_keys=False, allow_unicode=False, default_flow_style=False)
+    return dump_yaml(document)
 
 
 def as_csv(columns: Sequence[Column], items: Iterable[Mapping[str, Any]], headers: bool) -> str:
