@@ -24,6 +24,7 @@ _PROSE: Final = 30
 """Characters a line of a sentence has at least, as long as there are columns to leave out."""
 _NAME: Final = 24
 _NARROWEST: Final = 10
+_LONG_LISTING_ROWS: Final = 500
 
 Rows = Sequence[Sequence[str]]
 
@@ -150,12 +151,26 @@ def cells(columns: Sequence[Column], items: Iterable[Mapping[str, Any]]) -> Rows
     return [[UNKNOWN if value is None else neutral(str(value)) for value in row] for row in values]
 
 
-def drawn(columns: Sequence[Column], rows: Rows) -> str:
-    """Format the rows as text, with numbers aligned to the right."""
+def drawn(columns: Sequence[Column], rows: Rows, earlier_rows: int = 0) -> str:
+    """Format the rows as text, with numbers aligned to the right. `earlier_rows`: of the listing's other tables."""
+    content = "".join(map("".join, rows))
+    is_long = earlier_rows + len(rows) > _LONG_LISTING_ROWS
+    if is_long and content.isascii() and content.isprintable() and "".join(rows[-1]).strip():
+        return _padded(columns, rows)
     sides = ["right" if column.number else "left" for column in columns]
-    tabulate = _tabulate_module(wide=not all(cell.isascii() for row in rows for cell in row))
+    tabulate = _tabulate_module(wide=not content.isascii())
     text = tabulate.tabulate(rows, tablefmt="plain", colalign=sides, disable_numparse=True)
     return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
+
+
+def _padded(columns: Sequence[Column], rows: Rows) -> str:
+    """Format cells of printable ASCII as tabulate does, but much faster. The last row must not be blank."""
+    by_column = [list(map(str.strip, texts)) for texts in zip(*rows, strict=True)]
+    template = (" " * _GAP).join(
+        f"%{'' if column.number else '-'}{max(map(len, texts))}s"
+        for column, texts in zip(columns, by_column, strict=True)
+    )
+    return "".join(f"{(template % row).rstrip()}\n" for row in zip(*by_column, strict=True))
 
 
 def _tabulate_module(*, wide: bool) -> Any:

@@ -181,6 +181,7 @@ def shows_details(layout: Layout) -> bool:
 def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None] | None) -> Iterator[str]:
     columns = _chosen(view, layout)
     details = nested.details if nested.always_details or shows_details(layout) else None
+    earlier_rows = 0
     for item in view.items:
         is_plain = layout.form is Format.TABLE and not layout.columns and not layout.sort
         if nested.brief and is_plain and layout.headers and sys.stdout.isatty() and (brief := nested.brief(item)):
@@ -189,7 +190,8 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
         rows = nested.beside_headline(item) if nested.beside_headline and is_plain else item[nested.field]
         headline = nested.headline(item) + (details(item) if details else "")
         own = nested.plain_columns(item) if nested.plain_columns and is_plain else None
-        yield headline + (_table_of(own or columns, rows, layout, left_out) if rows else "")
+        yield headline + (_table_of(own or columns, rows, layout, left_out, earlier_rows) if rows else "")
+        earlier_rows += len(rows or ())
 
 
 def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
@@ -271,7 +273,11 @@ def as_table(columns: Sequence[Column], items: Iterable[Mapping[str, Any]]) -> s
 
 
 def _table_of(
-    columns: Sequence[Column], items: Iterable[Mapping[str, Any]], layout: Layout, left_out: dict[str, None] | None
+    columns: Sequence[Column],
+    items: Iterable[Mapping[str, Any]],
+    layout: Layout,
+    left_out: dict[str, None] | None,
+    earlier_rows: int = 0,
 ) -> str:
     from logctl.admin.listings.tables import cells, drawn, fitted
 
@@ -283,7 +289,7 @@ def _table_of(
         columns, titles, rows, missing = fitted(columns, rows, width, titles=layout.headers, whole=whole)
         (left_out if left_out is not None else {}).update(dict.fromkeys(missing))
     rows = [titles, *rows] if titles else rows
-    return drawn(columns, rows) if rows else ""
+    return drawn(columns, rows, earlier_rows) if rows else ""
 
 
 def terminal_width() -> int | None:

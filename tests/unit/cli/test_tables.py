@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from hypothesis import example, given
+from hypothesis import strategies as st
+
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.tables import drawn, fitted
 
@@ -63,3 +66,16 @@ def test_a_long_title_takes_two_lines_instead_of_room() -> None:
 
 def test_numbers_are_never_cut() -> None:
     assert lines([NAME, SIZE], [["x" * 40, "1234567890123"]], 20)[1].endswith("1234567890123")
+
+
+def rows_of(letters):
+    return st.lists(st.tuples(*[st.text(letters, max_size=5)] * 3), min_size=1, max_size=4)
+
+
+@given(st.lists(st.sampled_from([NAME, SIZE]), min_size=1, max_size=3), rows_of("a1.%s- ") | rows_of("a 注🙂\u0301\n"))
+@example([NAME, SIZE], [("注文", "1"), ("a", "12")])
+@example([NAME, SIZE], [(" a", "1 "), ("", "")])
+@example([NAME], [("a",), ("",)])
+def test_a_table_of_a_long_listing_looks_as_tabulate_draws_it(columns, rows) -> None:
+    rows = [row[: len(columns)] for row in rows]
+    assert drawn(columns, rows, earlier_rows=10_000) == drawn(columns, rows)
