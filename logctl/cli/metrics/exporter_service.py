@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.wording import counted
 from logctl.cli.service.run_command import ServiceCall
 from logctl.client.routing import Cluster
+from logctl.common.collector import CycleCollector
 from logctl.common.errors import AccessDenied, Declined, LogctlError, UsageError
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Family
@@ -16,7 +17,7 @@ from logctl.common.metrics.process import process_families
 from logctl.services.exporter.model.scope import METADATA, ExportScope
 from logctl.services.exporter.server.exporter import ClusterExporter
 from logctl.services.exporter.server.filter_check import filter_warnings
-from logctl.services.exporter.server.memory import CycleCollector, tune_allocation
+from logctl.services.exporter.server.memory import tune_allocation
 from logctl.services.exporter.server.reading import ClusterReader, ClusterReading, checked_metadata
 from logctl.services.runtime.listening import local_url
 from logctl.services.runtime.process import Problem, Service
