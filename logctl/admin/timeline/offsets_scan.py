@@ -18,6 +18,7 @@ from logctl.client.consuming.message_sets import iter_converted
 from logctl.client.positions import TopicPartition
 from logctl.wire import records
 from logctl.wire.compression import DEFAULT_LIMIT_BYTES
+from logctl.wire.record_list import read_records
 from logctl.wire.stored.group_metadata import GroupMetadataValue
 
 _HEADER: Final = struct.Struct(">qi4xb4xhi8xqq6xi")
@@ -175,7 +176,7 @@ class OffsetsScan:
         if header.compression and not self._names.search(records.record_data(header, batch, DEFAULT_LIMIT_BYTES)):
             return
         producer_id = header.producer_id if header.is_transactional else records.NO_PRODUCER_ID
-        for offset, at_ms, raw_key, value, _ in records.unchecked_records(batch, header):
+        for offset, at_ms, raw_key, value, _ in read_records(batch):
             if raw_key and (key := _parsed_key(raw_key)).group in self.groups:
                 self._entries[offset] = GroupRecord(at_ms, key, value, producer_id)
 

@@ -27,10 +27,8 @@ from logctl.admin.listings.units import count_text, duration_text, rate_count_te
 from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.groups import FoundGroups
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
     from logctl.admin.groups.lag.model import JudgedGroup
-    from logctl.admin.groups.lag.monitor import LagMonitor
     from logctl.admin.groups.lag.verdict import LagVerdict
     from logctl.admin.groups.offset_expiry import OffsetExpiry
 
@@ -229,13 +227,13 @@ SUMMARY: Final = (
 
 
 def items_of(
-    lags: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool, expiries: Mapping[str, OffsetExpiry]
+    groups: list[JudgedGroup], now_ms: int, summary: bool, expiries: Mapping[str, OffsetExpiry]
 ) -> Iterator[LaggingGroup]:
-    """Yield the item of each group, and remove the group from `lags` to free its memory."""
-    lags.groups.reverse()
-    while lags.groups:
-        lag = lags.groups.pop()
-        yield group_item(monitor.judge(lag), now_ms, summary, expiries.get(lag.group.name))
+    """Yield the item of each group, and remove the group from the list to free its memory."""
+    groups.reverse()
+    while groups:
+        judged = groups.pop()
+        yield group_item(judged, now_ms, summary, expiries.get(judged.found.group.name))
 
 
 def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetExpiry | None = None) -> LaggingGroup:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import contextmanager
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
@@ -23,6 +22,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
+from logctl.common.collector import collector_paused
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 
@@ -56,19 +56,19 @@ def lag_poller(
         if span_s is not None and not monitor.looks:
             lags = sample_for(session, monitor, span_s, times)
         else:
-            with _no_collector(), one_reading(session.cluster, unless=session.watched):
+            with collector_paused(), one_reading(session.cluster, unless=session.watched):
                 lags = monitor.look(session.cluster, session.deadline, times)
         monitor.batch_jobs = batch_jobs(session.cluster, now_ms())
         if not session.watched and (limits.needs_samples or patience_s is not None):
             lags = sample_until_judged(session, monitor, lags, limits, times)
         elif session.on_terminal and span_s is None and not lags.failures:
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
-        if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(monitor, lags):
+        judged = list(map(monitor.judge, lags.groups))
+        if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(judged):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
-        memberless = (monitor.judge(lag) for lag in lags.groups if not lag.group.members)
-        shown = idle_groups(memberless) if shows_expiry else ()
+        shown = idle_groups(judged) if shows_expiry else ()
         expiries = expiry_reader.read(session.cluster, shown, session.deadline.at_least(session.timeout_s))
-        view = _lag_view(session, lags, items_of(lags, monitor, now_ms(), summary, expiries), limits, summary)
+        view = _lag_view(session, lags, items_of(judged, now_ms(), summary, expiries), limits, summary)
         return view._replace(empty=f"no listed group reads {' or '.join(topics)}") if topics else view
 
     return look
@@ -81,9 +81,9 @@ def idle_groups(groups: Iterable[JudgedGroup]) -> Iterator[GroupLag]:
             yield lag
 
 
-def _lacks_verdict(monitor: LagMonitor, lags: FoundGroups) -> bool:
-    running = (lag for lag in lags.groups if lag.group.members and lag.total)
-    return any(verdict.is_pending for lag in running for verdict in monitor.judge(lag).partitions)
+def _lacks_verdict(groups: Iterable[JudgedGroup]) -> bool:
+    running = (group for group in groups if group.found.group.members and group.found.total)
+    return any(verdict.is_pending for group in running for verdict in group.partitions)
 
 
 def _lag_view(
@@ -132,20 +132,3 @@ def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
         raise error
     for error in hidden_groups(session.cluster, session.deadline).values():
         session.front_end.note(f"{error.message}: {error.hint}")
-
-
-@contextmanager
-def _no_collector() -> Iterator[None]:
-    """A hundred thousand rows are made in one go, and none of them is garbage: looking for it would take a third of the
-    time. The collector is the whole process's, so the dashboard's threads leave it alone."""
-    import gc
-    import threading
-
-    if threading.current_thread() is not threading.main_thread() or not gc.isenabled():
-        yield
-        return
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
