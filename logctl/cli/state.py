@@ -165,6 +165,8 @@ def plan_command(
     """
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
+    from logctl.common.collector import collector_paused
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))._replace(needs_passwords=False)
-    return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose))
+    with collector_paused():
+        return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose))

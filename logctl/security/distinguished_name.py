@@ -48,6 +48,8 @@ def brokers_spelling(text: str) -> str:
     keytool prints the last part first, and openssl the first part. Where the punctuation fits both programs, the common
     name is taken for the last part of the certificate.
     """
+    if "=" not in text:
+        return text
     printed = re.sub(r"(?i)^(subject[=:]|owner:) *", "", text)
     has_slashes = printed.startswith("/")
     if has_slashes:

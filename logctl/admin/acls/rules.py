@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
@@ -55,6 +56,7 @@ def word_of(what: str, code: int) -> str:
     return _WORDS[what].get(code, f"code-{code}")
 
 
+@lru_cache
 def word_from(what: str, text: str) -> str:
     """Normalise a word: 'DESCRIBE_CONFIGS' and 'DescribeConfigs' both give 'describe-configs'. Raises UsageError for no
     such word."""

@@ -52,13 +52,16 @@ class Value:
     def is_mapping(self) -> bool:
         return self.node.kind == "mapping"
 
+    def has_field(self, name: str) -> bool:
+        return self.is_mapping and name in [key.value for key, _ in self.node.value]
+
     def pairs(self) -> dict[str, Value]:
         """Return the values of a mapping by name. Raises UsageError for another type, or a repeated name."""
         if not self.is_mapping:
             raise self.wrong(f"a mapping of names to values was expected, not {self._shown}")
         values: dict[str, Value] = {}
         for key, node in self.node.value:
-            name = Value(key, self.file, self.path).text()
+            name = key.text or Value(key, self.file, self.path).text()
             if name in values:
                 raise Value(key, self.file, self.path).wrong(f"{name} is given twice; first in {values[name].where}")
             values[name] = Value(node, self.file, f"{self.path}.{name}" if self.path else name)
@@ -82,7 +85,7 @@ class Value:
         for name in restricting:
             if name in values and values[name].is_null:
                 raise values[name].wrong("a value is missing", f"give {name} a value, or remove the field")
-        return {name: value for name, value in values.items() if not value.is_null or name in required}
+        return {name: value for name, value in values.items() if name in required or not value.node.is_null}
 
     def each(self) -> list[Value]:
         """Return the entries of a list."""
@@ -92,9 +95,9 @@ class Value:
 
     def text(self) -> str:
         """Return a scalar as it is written. Raises UsageError for a null or empty value."""
-        if self.node.kind != "scalar" or self.is_null or not self.node.value:
+        if not (text := self.node.text):
             raise self.wrong(f"a string was expected, not {self._shown}")
-        return str(self.node.value)
+        return text
 
     def value_text(self) -> str:
         """Return the value of a setting: a scalar as it is written. An empty one is written ''."""

@@ -114,7 +114,7 @@ class RulePattern(NamedTuple):
 
     def covers(self, rule: Rule) -> bool:
         values = (rule.principal, rule.resource_type, rule.resource_name)
-        return all(matches(value, [pattern]) for value, pattern in zip(values, self, strict=True))
+        return all(matches(value, [pattern]) for value, pattern in zip(values, self, strict=True) if pattern != "*")
 
 
 class OwnerScope(NamedTuple):
@@ -339,7 +339,7 @@ def _without_overlaps(items: Sequence[Item]) -> Iterator[Item]:
 
 
 def _is_preset(entry: Value) -> bool:
-    return "preset" in entry.pairs()
+    return entry.has_field("preset")
 
 
 def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
@@ -367,7 +367,7 @@ def _refuse_conflict(declared: Declared, item: Item, before: Item, owner: Owner)
             f"add {item} to `scope.{item.kind}` in the state file that contains `owner: {item.owner}`, "
             "or move its declaration to a state file with another `owner`",
         )
-    for other in declared.claimants(item.kind, thing):
+    for other in declared.claimants(item.kind, thing) if len(declared.owners) > 1 else ():
         if other != item.owner:
             raise UsageError(
                 f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "

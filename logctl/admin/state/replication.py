@@ -73,8 +73,10 @@ def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> 
         return None
     if "moving" not in limits.allowed and is_shared(session.cluster):
         wait_for_leases(session, _moves_elsewhere(session, set(factors)))
-    seen = observe(session, SnapshotRequest(tuple(factors)))
-    unfinished = _interrupted_topics(session) if any(topic.leaving for topic in seen.topics.values()) else set()
+    # A scope needs all topics anyway, and equal metadata is decoded once.
+    seen = observe(session, SnapshotRequest(None if declared.scoped("topics") else tuple(factors)))
+    is_moving = any(topic.leaving for name, topic in seen.topics.items() if name in factors)
+    unfinished = _interrupted_topics(session) if is_moving else set()
     moved = [
         wanted
         for wanted in declared.topics

@@ -44,6 +44,11 @@ class YamlNode:
     def is_null(self) -> bool:
         return not self.is_text and self.value in _NULLS
 
+    @property
+    def text(self) -> str:
+        """Return a scalar as it is written, and '' for null, a list or a mapping."""
+        return self.value if self.kind == "scalar" and (self.is_text or self.value not in _NULLS) else ""
+
 
 def compose(text: str, source: str, hint: str = "") -> list[YamlNode]:
     """Return the root nodes of the documents in a text from `source`. Raises UsageError that names the line."""
@@ -143,7 +148,7 @@ class _Composer:
                 f"use at most {_DEPTH_MAX} levels of nesting in the YAML document",
             )
         is_mapping, has_merges = node.kind == "mapping", False
-        while not type(event := self._next_event()).__name__.endswith("EndEvent"):
+        while type(event := self._next_event()).__name__ not in {"MappingEndEvent", "SequenceEndEvent"}:
             if len(node.value) == _ENTRIES_MAX:
                 raise too_many_values(f"{self._source}:{node.line}: the list or mapping", _ENTRIES_MAX)
             entry = self._node(event, depth + 1)
@@ -179,7 +184,7 @@ class _Composer:
 
 
 def _is_merge_key(node: YamlNode) -> bool:
-    return bool(node.value == "<<") and not node.is_text
+    return node.value == "<<" and not node.is_text
 
 
 def _merged(written: list[tuple[YamlNode, YamlNode]], source: str) -> list[tuple[YamlNode, YamlNode]]:
