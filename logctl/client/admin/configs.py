@@ -25,7 +25,7 @@ from logctl.wire import errors
 from logctl.wire.schema import RequestMessage, ResponseT
 
 if TYPE_CHECKING:
-    from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResponse
+    from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResourceResponse
     from logctl.wire.messages.create_topics import CreatableTopicConfigs
     from logctl.wire.messages.describe_configs import (
         DescribeConfigsRequest,
@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     )
     from logctl.wire.messages.incremental_alter_configs import (
         IncrementalAlterConfigsRequest,
-        IncrementalAlterConfigsResponse,
     )
 
 HIDDEN: Final = "(not shown)"
@@ -381,7 +380,9 @@ def alter_configs(
     if must_replace:
         return Gathered(_replace_configs(cluster, changes, deadline, validate_only), {})
     gathered = _ask_owners(cluster, changes, lambda owned: _alter_request(owned, changes, validate_only), deadline)
-    outcomes = {entity: _altered(entity, response) for entity, response in gathered.answers.items()}
+    responses = {id(response): response for response in gathered.answers.values()}.values()
+    results = {(each.resource_type, each.resource_name): each for response in responses for each in response.responses}
+    outcomes = {entity: _altered(entity, results[entity.resource]) for entity in gathered.answers}
     return Gathered(outcomes, gathered.missing)
 
 
@@ -403,7 +404,7 @@ def _replace_configs(
             outcomes[entity] = NotOffered(f"cannot change {entity}: {reason}", f"set {hidden[0]} in the same command")
         else:
             response = cluster.ask(_replace_request({entity: values}, validate_only), deadline)
-            outcomes[entity] = _altered(entity, response)
+            outcomes[entity] = _altered(entity, response.responses[0])
     return outcomes
 
 
@@ -438,8 +439,7 @@ def _replace_request(values: Mapping[Entity, Mapping[str, str | None]], validate
     return wire.AlterConfigsRequest(resources=resources, validate_only=validate_only)
 
 
-def _altered(entity: Entity, response: IncrementalAlterConfigsResponse | AlterConfigsResponse) -> LogctlError | None:
-    result = next(each for each in response.responses if (each.resource_type, each.resource_name) == entity.resource)
+def _altered(entity: Entity, result: AlterConfigsResourceResponse) -> LogctlError | None:
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION and entity.kind == "topic":
         return unknown_topics([entity.name], ())
     return refusal_in(result, f"cannot change {entity}")
