@@ -108,9 +108,7 @@ def show(
 def _report(session: Session, arguments: dict[str, Any], save: str | None) -> View:
     from shlex import quote
 
-    from logctl.admin.changes.snapshot import SnapshotRequest, merged, observe
     from logctl.admin.moves.continuation import ContinuableMoves
-    from logctl.admin.moves.facts import past_rates
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
     from logctl.admin.topics.matching import MatchingChange
@@ -128,8 +126,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     operation = moves.operation
     assert isinstance(operation, Reassign)
     operation.check()
-    rates = SnapshotRequest(resources=(past_rates(operation.goal.rates_ms if operation.goal else None),))
-    schedule, report = operation.scheduled(observe(session, merged([operation.wants(), rates])))
+    schedule, report = operation.previewed(session)
     if save is not None:
         write_reassignment(save, schedule.moves)
         pace = f"--throttle {quote(arguments['throttle'])}"

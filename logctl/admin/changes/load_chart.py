@@ -79,7 +79,7 @@ def _measures(loads: Loads) -> list[_Measure]:
     led = _in_bytes(measure("LED TRAFFIC {}/s", "led_bytes_per_second"))
     differs = len({disk.text(share) for pair in disk.values.values() for share in pair}) > 1
     stored = [disk] if differs else [size] if size.full else []
-    return stored + ([writes, led] if writes.full else [measure("REPLICAS", "replicas"), measure("LEADERS", "leaders")])
+    return stored + ([writes, led] if led.full else [measure("REPLICAS", "replicas"), measure("LEADERS", "leaders")])
 
 
 def _in_bytes(measure: _Measure) -> _Measure:

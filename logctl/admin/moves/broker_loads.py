@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
 
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.moves.capacities import used_shares
@@ -11,6 +12,20 @@ from logctl.admin.moves.facts import facts_of, racks_of
 from logctl.admin.moves.held import HeldPartition
 from logctl.admin.moves.plan_listing import BrokerBeforeAfter
 from logctl.client.positions import TopicPartition
+
+_SMALL_SHARE: Final = 0.01
+SMALL_MOVE_NOTE: Final = f"past traffic is not read for a move of less than {_SMALL_SHARE:.0%} of a broker's load"
+
+
+def is_small_move(brokers: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether a move changes too little to be worth reading the past traffic of the whole cluster. A drain is
+    never small."""
+    for figure in ("replicas", "leaders", "bytes"):
+        pairs = [(broker[f"{figure}_before"], broker[f"{figure}_after"]) for broker in brokers]
+        limit = _SMALL_SHARE * sum(before for before, _ in pairs) / len(pairs)
+        if any(abs(after - before) > limit or (before and not after) for before, after in pairs):
+            return False
+    return True
 
 
 def brokers_before_after(
@@ -44,8 +59,8 @@ def brokers_before_after(
             "bytes_after": sizes[broker, "after"],
             "bytes_per_second_before": rates[broker, "before"] if writes else None,
             "bytes_per_second_after": rates[broker, "after"] if writes else None,
-            "led_bytes_per_second_before": led[broker, "before"] if writes else None,
-            "led_bytes_per_second_after": led[broker, "after"] if writes else None,
+            "led_bytes_per_second_before": led[broker, "before"] if facts.mean_write_rates else None,
+            "led_bytes_per_second_after": led[broker, "after"] if facts.mean_write_rates else None,
             "disk_share_before": disk_before.get(broker),
             "disk_share_after": disk_after.get(broker),
         }

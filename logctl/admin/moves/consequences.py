@@ -12,8 +12,8 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
-from logctl.admin.moves.broker_loads import brokers_before_after
-from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, facts_of, past_rates, with_min_isr
+from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, brokers_before_after, is_small_move
+from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr, with_past_rates
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.journalled import grid_moves
@@ -68,14 +68,19 @@ def of_broker_loads(plan: Plan, session: Session) -> Iterator[Consequence]:
     if not after:
         return
     period_ms = next((step.arguments["rates_ms"] for step in plan.steps if "rates_ms" in step.arguments), None)
-    rates = (WRITE_RATES, past_rates(period_ms)) if period_ms else (past_rates(),)
-    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS, *rates)))
+    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS)))
     facts, partitions = facts_of(snapshot), every_partition(snapshot, snapshot.states.get(MOVES) or {})
     brokers = brokers_before_after(snapshot, partitions, after)
     if len(by_topic(after)) > 1 or len(after) > _FEW_PARTITIONS:
         yield from _broker_loads(brokers, has_sizes=bool(facts.sizes))
-    source, *caveats = facts.rate_notes or ("rates are unknown, because the cluster reports no partition sizes",)
-    yield note(BROKER_CHART, source, brokers=brokers)
+    if not period_ms and is_small_move(brokers):
+        yield note(BROKER_CHART, SMALL_MOVE_NOTE, brokers=brokers)
+        return
+    snapshot = with_past_rates(session, snapshot, period_ms)
+    source, *caveats = facts_of(snapshot).rate_notes or (
+        "rates are unknown, because the cluster reports no partition sizes",
+    )
+    yield note(BROKER_CHART, source, brokers=brokers_before_after(snapshot, partitions, after))
     yield from (note("rates-incomplete", caveat) for caveat in caveats)
 
 

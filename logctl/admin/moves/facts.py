@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.disk_room import spare_bytes
 from logctl.admin.topics.min_isr import min_isr_for_checks
@@ -60,6 +60,12 @@ class MoveFacts(NamedTuple):
 def past_rates(period_ms: int | None = None) -> Resource:
     """Return the resource for the mean rates of a period that ends now."""
     return Resource(DISKS.kind, f"{PAST_RATES}{period_ms or RATES_PERIOD_MS}")
+
+
+def with_past_rates(session: Session, snapshot: Snapshot, period_ms: int | None = None) -> Snapshot:
+    """Return the snapshot with the past rates of all partitions."""
+    rates = observe(session, SnapshotRequest(None, resources=(past_rates(period_ms),)))
+    return snapshot._replace(states={**snapshot.states, **rates.states})
 
 
 def facts_of(snapshot: Snapshot) -> MoveFacts:

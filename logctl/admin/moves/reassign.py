@@ -6,10 +6,11 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, Step, joined_plans
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged, observe
 from logctl.admin.changes.state_check import skipped_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.facts import RATES_PERIOD_MS, WRITE_RATES, facts_of, past_rates
+from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, is_small_move
+from logctl.admin.moves.facts import RATES_PERIOD_MS, WRITE_RATES, facts_of, past_rates, with_past_rates
 from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
 from logctl.admin.moves.held import chosen_partitions, refuse_unknown
 from logctl.admin.moves.journalled import find_reassignment
@@ -51,6 +52,20 @@ class Reassign(NamedTuple):
         targets, planned = self.goal.targets(snapshot)
         found = schedule(targets, snapshot, self.limits)
         return found, report_of(self.goal.title, found, planned, self.goal)
+
+    def previewed(self, session: Session) -> tuple[MoveSchedule, ListedReassignmentPlan]:
+        """Read the cluster, and return the schedule with its report. The report has the brokers' past traffic, unless
+        the move is small and its goal does not concern whole brokers."""
+        goal = self.goal
+        if goal and (goal.has_rates or (not goal.topics and (goal.by or goal.leaders or goal.drain or goal.replace))):
+            rates = SnapshotRequest(resources=(past_rates(goal.rates_ms),))
+            return self.scheduled(observe(session, merged([self.wants(), rates])))
+        found, report = self.scheduled(snapshot := observe(session, self.wants()))
+        if not is_small_move(report["brokers"]):
+            return self.scheduled(with_past_rates(session, snapshot))
+        if found.moves:
+            report["notes"].append(SMALL_MOVE_NOTE)
+        return found, report
 
     def plan(self, snapshot: Snapshot) -> Plan:
         found, report = self.scheduled(snapshot)

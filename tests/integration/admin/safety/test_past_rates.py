@@ -1,7 +1,14 @@
 """The rates of a reassignment come from the timestamps of records, and from the groups that keep up."""
 
+from unittest.mock import Mock
+
 import pytest
 
+from logctl.admin.changes.snapshot import observe
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.moves import facts
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.reassign import Reassign
 from logctl.admin.usage import traffic
 from logctl.client.deadline import now_ms
 
@@ -52,3 +59,15 @@ def test_a_job_counts_as_a_reader_and_a_retired_group_does_not(logctl, measure):
 @pytest.mark.parametrize("options", ["bytes --rates-over 1h", "rate --rates-over 1s"])
 def test_a_period_without_effect_is_refused(logctl, options):
     assert "--rates-over" in logctl(f"reassign plan --balance {options}", 2).err
+
+
+def test_a_preview_reuses_the_rates_of_its_plan(logctl, monkeypatch):
+    measured = Mock(wraps=traffic.past_traffic)
+    monkeypatch.setattr(traffic, "past_traffic", measured)
+    monkeypatch.setattr(facts, "_SAMPLE_S", 0.01)
+    wants = Reassign(MoveGoal("rate")).wants()
+    with open_session(ClusterTarget(bootstrap=logctl.bootstrap), 30) as session:
+        facts.with_past_rates(session, observe(session, wants))
+        assert measured.call_count == 1
+        facts.with_past_rates(session, observe(session, wants), 2 * HOUR_MS)
+        assert measured.call_count == 3  # a new plan, and another period
