@@ -1,7 +1,8 @@
 """Sources that read the cluster's past for the charts, as `group history` and `topic history` do.
 
 A past is an item with `times_s` and a list for each figure. It is read again only when it has aged, and the later the
-more CPU time it took. In between, the dashboard's own reads continue it (`trends`).
+more CPU time it took. An idle group's past is kept longest. In between, the dashboard's own reads continue it
+(`trends`).
 """
 
 from __future__ import annotations
@@ -45,7 +46,17 @@ def past_series(store: ReadingStore, source: str, name: str, field: str) -> Seri
 
 def group_past(store: ReadingStore, group: str) -> PolledSource:
     """Return the source of a group's `lag`, `writes`, `reads` and `events` in the charts' span."""
-    return _source(store, f"group {group}", store.window.span_s, partial(_read_group, group))
+    read, idle_state = partial(_read_group, group), partial(_idle_state, store, group)
+    return _source(store, f"group {group}", store.window.span_s, read, idle_state=idle_state)
+
+
+def _idle_state(store: ReadingStore, name: str) -> str:
+    """Return a text that stays equal while nothing happens to a group; '' for a busy group, or one that may stall."""
+    group = store.item(LAG.name, name)
+    if not group or group["produce_rate"] or group["commit_rate"] or (group["member_count"] and group["total_lag"]):
+        return ""
+    offsets = [row["committed"] for row in group["partitions"]]
+    return str([group["state"], group["member_count"], group["total_lag"], offsets])
 
 
 def topic_past(store: ReadingStore, topic: str) -> PolledSource:
@@ -69,18 +80,26 @@ def lag_pasts(store: ReadingStore) -> PolledSource:
 
 
 def _source(
-    store: ReadingStore, subject: str, span_s: float, read: Callable[[Session, int], ReadItems], kept_s: float = 0.0
+    store: ReadingStore,
+    subject: str,
+    span_s: float,
+    read: Callable[[Session, int], ReadItems],
+    kept_s: float = 0.0,
+    idle_state: Callable[[], str] = lambda: "",
 ) -> PolledSource:
     name = f"past of {subject}, {span_s:g} s"
 
     def read_if_aged(session: Session, visible: Sequence[str]) -> ReadItems:
-        if time.time() < (store.fact(name, "kept_until_s") or 0):
+        state = idle_state()
+        is_idle = state and state == store.fact(name, "idle_state") and not store.value(name).errors
+        if time.time() < (store.fact(name, "idle_until_s" if is_idle else "kept_until_s") or 0):
             return store.value(name)
         cpu_s = time.thread_time()
         found = read(session.until(session.deadline.at_least(_PATIENCE_S)), round(span_s * 1000))
         least_s = 0.0 if found.errors else max(kept_s, _KEPT_SPAN_SHARE * span_s)
         keep_s = min(_KEPT_S[1], max(_KEPT_S[0], least_s, _KEPT_PER_CPU_S * (time.thread_time() - cpu_s)))
-        return ReadItems(found.items, found.errors, {**found.facts, "kept_until_s": time.time() + keep_s})
+        kept = {"kept_until_s": time.time() + keep_s, "idle_until_s": time.time() + _KEPT_S[1], "idle_state": state}
+        return ReadItems(found.items, found.errors, {**found.facts, **kept})
 
     return PolledSource(name, _CHECK_S, read_if_aged)
 
