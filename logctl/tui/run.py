@@ -6,6 +6,7 @@ import gc
 import os
 import signal
 import sys
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.common.allocation import use_one_arena
+from logctl.common.collector import CycleCollector
 from logctl.tui.control.actions import Action, Dashboard
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, Reading
@@ -30,6 +32,8 @@ if TYPE_CHECKING:
 _INCIDENT_KEYS: Final = "!@#"
 _OBJECTS_PER_COLLECTION: Final = 60_000
 """More than the metadata of 10,000 partitions, which is freed without a collection."""
+_CYCLES_CHECK_S: Final = 60.0
+"""With that threshold, Python hardly ever collects old objects. Such a collection holds up the screen for a moment."""
 _FRAMES_PER_S: Final = "500"
 """Textual paints a change at its next frame; at its 60 a second, a key waits up to 17 ms for nothing."""
 _SWITCH_S: Final = 0.0005
@@ -168,13 +172,14 @@ def _stopping(jobs: list[Job]) -> Iterator[None]:
 
 
 class _Relay:
-    """Passes readings to the recorder, and to the first frame until the application is there."""
+    """Passes readings to the recorder, and to the first frame until the application is there. Frees old readings."""
 
     def __init__(self, store: ReadingStore, frame: FirstFrame, recorder: ReadingRecorder | None) -> None:
         self.application: Callable[[Reading], None] | None = None
         self._store = store
         self._frame = frame
         self._recorder = recorder
+        self._cycles, self._next_check_s = CycleCollector(), time.monotonic() + _CYCLES_CHECK_S
 
     def deliver(self, reading: Reading) -> None:
         """Called by worker threads."""
@@ -185,6 +190,9 @@ class _Relay:
         else:
             self._store.put(reading)
             self._frame.draw()
+        if time.monotonic() >= self._next_check_s:
+            self._next_check_s = time.monotonic() + _CYCLES_CHECK_S
+            self._cycles.collect_if_grown()
 
 
 def replay(path: Path, view: str, argument: str) -> None:
