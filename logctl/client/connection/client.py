@@ -216,7 +216,7 @@ class Client:
             try:
                 answers[name] = self.finish(call, deadline)
             except LogctlError as error:
-                missing[name] = error
+                missing[name] = error.with_traceback(None)  # a cycle with the frames would keep the callers' data
         return Gathered(answers, missing)
 
     def finish(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
