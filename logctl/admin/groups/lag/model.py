@@ -24,12 +24,13 @@ if TYPE_CHECKING:
 
 class JudgedGroup(NamedTuple):
     """A group with its verdict, and one for each of its partitions in their order. `quota`: the quota that holds
-    the group back."""
+    the group back. `low_quota`: a quota below the writes, which a stalled group is not known to use up."""
 
     found: GroupLag
     verdict: LagVerdict
     partitions: tuple[LagVerdict, ...]
     quota: ReachedQuota | None = None
+    low_quota: ReachedQuota | None = None
 
 
 class LagModel:

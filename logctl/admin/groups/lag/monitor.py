@@ -108,7 +108,8 @@ class LagMonitor:
         if self._model.has_rates(running) and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
             self._has_quotas, self._next_probe_s = bool(quotas), at_s + min(_PROBE_EVERY_S, self.looks)
-            self._quotas.add(at_s, [self._model.judge(lag) for lag in under_quota(running, quotas)], quotas, probes)
+            limited = [self._model.judge(lag) for lag in under_quota(running, quotas)]
+            self._quotas.add(at_s, limited, self._model.histories, quotas, probes)
 
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""

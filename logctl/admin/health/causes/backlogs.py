@@ -120,8 +120,10 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             quota,
             tuple(entry for entry in lag.partitions if entry.is_unmeasured),
             _is_committing(lag, verdicts),
+            low_quota,
+            lag.total,
         )
-        for lag, _, verdicts, quota in groups
+        for lag, _, verdicts, quota, low_quota in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
 

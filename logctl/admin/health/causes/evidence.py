@@ -84,6 +84,10 @@ class Backlog(NamedTuple):
     """All partitions of the group that may hold records, and whose lag is unknown."""
     is_committing: bool = False
     """The group is reading some partition."""
+    low_quota: ReachedQuota | None = None
+    """A quota below the writes, which the stalled group is not known to use up."""
+    total_lag: int | None = None
+    """The lag of the whole group, including the partitions in which the group keeps up."""
 
     def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""

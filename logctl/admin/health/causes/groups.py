@@ -66,7 +66,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
             standing["remedies"].append(read_remedy("show the group's history", history))
         expiring = expiring_offsets(evidence, backlog)
         for found in filter(None, (standing, losing, expiring, _redelivering(backlog), _unsubscribed(whole))):
-            found["extent_text"] = found["extent_text"] or _lag_text(backlog)
+            found["extent_text"] = found["extent_text"] or _lag_text(whole)
             for advice in advisers:
                 advice.amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
@@ -98,8 +98,10 @@ def _lost_records(backlog: Backlog) -> int:
 
 
 def _lag_text(backlog: Backlog) -> str:
-    unread = backlog.unread(_affected(backlog))
-    return f"lag {'≥' if unread.is_minimum else ''}{unread.known:,}" if unread.known else ""
+    """Return the lag of the whole group, as `group lag` counts it."""
+    unread = backlog.unread(backlog.partitions)
+    total = backlog.total_lag or unread.known
+    return f"lag {'≥' if unread.is_minimum else ''}{total:,}" if total else ""
 
 
 def _date(found: Cause, evidence: Evidence, backlog: Backlog) -> None:
@@ -147,12 +149,16 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
                 "--remove-members`; the removed members then rejoin, which rewinds those that have read past "
                 "their commit"
             )
+    detail = _position_text(evidence, backlog, stuck)
+    if backlog.low_quota:
+        detail += f"; {backlog.low_quota.shortfall_text}"
+        remedies.append(read_remedy("list the quotas", ["quota", "list"]))
     return cause(
         "group-stalled",
         "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} {_STALL_TITLES.get(verdict.progress, 'is stalled')}",
-        _position_text(evidence, backlog, stuck),
+        detail,
         hint=hint,
         effects=_partition_effects(stuck),
         remedies=remedies,
@@ -448,7 +454,6 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
         hint="start the consumer that reads these records, or delete the offsets if the group no longer needs them",
         effects=_partition_effects(left),
         remedies=[change_remedy("delete the offsets", "group delete-offsets", group=backlog.group, topic=topics)],
-        extent_text=_lag_text(backlog._replace(partitions=tuple(left), unmeasured=unmeasured)),
     )
 
 

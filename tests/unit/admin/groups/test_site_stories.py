@@ -28,7 +28,7 @@ def missed_fault(story, seed):
     for statement in watcher.statements(1200):
         if watcher.fault_s is None:
             continue
-        app, (lag, verdict, _, _) = watcher.app, statement.judged
+        app, (lag, verdict, *_) = watcher.app, statement.judged
         if not app.committed and not any(entry.member for entry in lag.partitions):
             hidden_s += watcher.every_s
         is_late = app.now_s - watcher.fault_s - hidden_s > max(120, 3 * app.last_interval_s) + 2 * watcher.every_s
