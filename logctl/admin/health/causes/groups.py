@@ -291,7 +291,7 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
         f"no members, {_unread_text(evidence, backlog, stuck)}",
         hint=f"start the group's consumers; if the group is a job that runs at intervals, {_delay_advice(backlog)}",
         effects=_partition_effects(stuck),
-        remedies=_record_remedies(backlog, _oldest(stuck)[0]),
+        remedies=_record_remedies(backlog, _oldest(stuck)[0], "show what waits until consumers are started"),
     )
 
 
@@ -327,13 +327,13 @@ def _partition_text(entry: PartitionLag) -> str:
     return f"{counted(entry.lag or 0, 'record')} unread from offset {_position(entry):,}"
 
 
-def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
+def _record_remedies(backlog: Backlog, entry: PartitionLag, label: str = "show the next unread record") -> list[Remedy]:
     if entry.lag is None:
         return []
     if entry.share.front_until is not None:
         peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
         return [read_remedy("show the records that may be unfinished", peek)]
-    return [_show_record("show the next unread record", entry.topic, entry.partition, _next_offset(entry))]
+    return [_show_record(label, entry.topic, entry.partition, _next_offset(entry))]
 
 
 def _show_record(label: str, topic: str, number: int, offset: int) -> Remedy:

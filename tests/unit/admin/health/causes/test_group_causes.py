@@ -75,10 +75,15 @@ def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
 
 @pytest.mark.parametrize(
     "group",
-    [backlog("stopped", member=None), backlog(None, progress="overdue"), backlog("stalled", progress="stuck-consumer")],
+    [backlog(None, progress="overdue"), backlog("stalled", progress="stuck-consumer")],
 )
 def test_no_skip_is_offered_while_the_record_may_be_good(group):
     assert labels(causes(backlogs=[group])[0]) == ["show the next unread record", "show the group's history"]
+
+
+def test_a_group_without_members_waits_for_consumers_not_for_a_skip():
+    [cause] = causes(backlogs=[backlog("stopped", member=None)])
+    assert labels(cause) == ["show what waits until consumers are started", "show the group's history"]
 
 
 def test_a_group_name_stays_one_argument():
