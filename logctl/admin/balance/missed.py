@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, Literal, NamedTuple
 
 from logctl.admin.balance.layout import Measure, ReplicaLayout
-from logctl.admin.balance.shares import Standing, leader_standing, noise_of, shares_of
+from logctl.admin.balance.shares import LED_MOST, Standing, leader_standing, noise_of, shares_of
 
 
 class MissedGoal(NamedTuple):
@@ -58,14 +58,34 @@ def missed_fill(layout: ReplicaLayout, broker: int) -> Iterator[MissedGoal]:
 
 
 def _missed_by_leaders(layout: ReplicaLayout, noise: float) -> Iterator[MissedGoal]:
-    traffic, leaders = leader_standing(layout, layout.traffic), leader_standing(layout)
-    if (broker := traffic.worst(noise)) is not None:
-        obstacle = _oversized(layout, traffic, broker, 1) or _leader_obstacle(layout, traffic, broker)
-        yield MissedGoal("led traffic", broker, traffic.load[broker], traffic.shares[broker].target, obstacle)
+    """Yield the missed balance of led traffic or, only where no traffic counts, of the number of leaders."""
+    if any(layout.traffic):
+        yield from _missed_traffic(layout, noise)
+        return
+    leaders = leader_standing(layout)
     if (broker := leaders.worst()) is not None:
-        rule = traffic.allows, "further changes of leaders would unbalance the led traffic, which comes first"
-        obstacle = _leader_obstacle(layout, leaders, broker, rule)
+        obstacle = _leader_obstacle(layout, leaders, broker)
         yield MissedGoal("leaders", broker, leaders.load[broker], leaders.shares[broker].target, obstacle)
+
+
+def _missed_traffic(layout: ReplicaLayout, noise: float) -> Iterator[MissedGoal]:
+    """Yield the busiest leader outside the tolerance, or else the idlest. A small disk excuses an idle broker."""
+    traffic = leader_standing(layout, layout.traffic)
+    held, largest = layout.load_of(layout.replicas, layout.traffic), max(layout.capacity.values())
+    small = [
+        broker
+        for broker, load in traffic.load.items()
+        if layout.capacity[broker] < largest and held[broker] * LED_MOST <= load < traffic.shares[broker].lower
+    ]
+    outside = [broker for broker in layout.brokers if traffic.distance(broker) > noise and broker not in small]
+    if not outside:
+        return
+    broker = max(outside, key=lambda broker: (traffic.surplus(broker) > 0, traffic.distance(broker)))
+    obstacle = _oversized(layout, traffic, broker, 1)
+    if not obstacle and small and traffic.surplus(broker) > 0:
+        obstacle = f"the disk of broker {min(small, key=traffic.surplus)} holds too few replicas to lead an equal share"
+    obstacle = obstacle or _leader_obstacle(layout, traffic, broker)
+    yield MissedGoal("led traffic", broker, traffic.load[broker], traffic.shares[broker].target, obstacle)
 
 
 def _oversized(layout: ReplicaLayout, standing: Standing, broker: int, holders: int | None = None) -> str | None:
@@ -106,7 +126,7 @@ def _replica_rules(layout: ReplicaLayout, standing: Standing) -> list[_Rule]:
     ]
 
 
-def _leader_obstacle(layout: ReplicaLayout, standing: Standing, broker: int, *more: _Rule) -> str:
+def _leader_obstacle(layout: ReplicaLayout, standing: Standing, broker: int) -> str:
     gives = standing.surplus(broker) > 0
     handovers = [
         (index, replicas[0], follower)
@@ -139,7 +159,7 @@ def _leader_obstacle(layout: ReplicaLayout, standing: Standing, broker: int, *mo
             "further changes would spread the leaders of a topic unevenly over the brokers",
         ),
     ]
-    return _obstacle(standing, broker, handovers, [*rules, *more])
+    return _obstacle(standing, broker, handovers, rules)
 
 
 def _obstacle(standing: Standing, broker: int, changes: list[tuple[int, int, int]], rules: list[_Rule]) -> str:

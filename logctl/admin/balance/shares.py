@@ -17,7 +17,7 @@ from logctl.admin.balance.quotas import Claim, apportion, quotas_of
 _NOISE_PERCENT: Final = 2
 _NOISE_OF_TOLERANCE: Final = 0.4
 _REMAINDER_WEIGHT: Final = 10
-_LED_MOST: Final = 0.75
+LED_MOST: Final = 0.75
 """The most that a broker is expected to lead of the replicated partitions that its disk is meant to hold."""
 _QUIET_SHARE: Final = 4
 """A partition is quiet when it has less than the average traffic divided by this."""
@@ -85,21 +85,22 @@ def noise_of(goal: BalanceGoal) -> float:
 
 def leader_standing(layout: ReplicaLayout, weights: list[int] | None = None) -> Standing:
     """Weigh the preferred leaders, by default by their number. Leading needs no disk, so shares are equal, except that
-    less is expected of a broker whose disk is too small for that many partitions."""
+    a lower number is expected of a broker whose disk is too small for that many partitions."""
+    has_equal_shares = weights is not None or not layout.has_unequal_disks
     weights, tolerance = weights or [1] * len(layout.replicas), layout.goal.tolerance_percent
     load = dict.fromkeys(layout.brokers, 0)
     for weight, replicas in zip(weights, layout.replicas, strict=True):
         if replicas[0] in load:
             load[replicas[0]] += weight
     equal = share_of(sum(load.values()), len(load), tolerance)
-    if not layout.has_unequal_disks:
+    if has_equal_shares:
         return Standing(weights, load, dict.fromkeys(load, equal))
     by_factor, parts = Counter[int](), dict.fromkeys(load, 0.0)
     for weight, replicas in zip(weights, layout.replicas, strict=True):
         if replicas[0] in load:
             by_factor[len(load.keys() & replicas)] += weight
     for factor, weight in sorted(by_factor.items()):
-        most = weight * (_LED_MOST if factor > 1 else 1)
+        most = weight * (LED_MOST if factor > 1 else 1)
         claims = {broker: Claim(1, 0, quota * most) for broker, quota in quotas_of(layout.disks, 1, factor).items()}
         for broker, part in apportion(weight, claims).items():
             parts[broker] += part
