@@ -9,7 +9,7 @@ from logctl.admin.balance.quotas import quotas_of
 from logctl.admin.balance.shares import Shares
 from logctl.admin.balance.transfers import even_out
 
-_SPARE_PERCENT: Final = 1
+_SPARE_PERCENT: Final = 0.5
 """The part of a disk that even topics may take beyond the broker's share. So on nearly empty disks topics stay even."""
 
 
@@ -49,7 +49,7 @@ def relieve_small_disks(layout: ReplicaLayout, shares: Shares, order: list[int])
 
 
 def _spare_bytes(layout: ReplicaLayout, broker: int) -> int:
-    return layout.capacity[broker] * _SPARE_PERCENT // 100
+    return int(layout.capacity[broker] * _SPARE_PERCENT / 100)
 
 
 def _lower_quotas(layout: ReplicaLayout, brokers: list[int], replicas: int) -> None:

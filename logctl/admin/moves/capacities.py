@@ -106,10 +106,9 @@ def used_shares(log_dirs: Collection[BrokerLogDir], brokers: Brokers, growth: Ma
 def capacities_of(log_dirs: Collection[BrokerLogDir], brokers: Brokers, leaving: Collection[int] = ()) -> Capacities:
     """Return the capacities of the running brokers. `leaving`: the brokers whose replicas go to the others."""
     volumes = _volumes(log_dirs, brokers)
-    sizes = _rounded(
-        {broker: sum(entry.total_bytes // len(entry.brokers) for entry in own) for broker, own in volumes.items()}
-    )
-    staying = {broker: size for broker, size in sizes.items() if broker not in leaving}
+    sizes = {broker: sum(entry.total_bytes // len(entry.brokers) for entry in own) for broker, own in volumes.items()}
+    staying = _rounded({broker: size for broker, size in sizes.items() if broker not in leaving})
+    sizes |= staying
     if not staying:
         return Capacities({}, ("the cluster reports no disk capacities, so all brokers have equal shares",))
     held: Counter[int] = Counter()
@@ -126,11 +125,9 @@ def capacities_of(log_dirs: Collection[BrokerLogDir], brokers: Brokers, leaving:
 
 
 def _rounded(sizes: Mapping[int, int]) -> dict[int, int]:
-    """Give nearly equal sizes the value of the smallest among them."""
-    rounded, step = {}, 0
-    for broker in sorted(sizes, key=sizes.__getitem__):
-        rounded[broker] = step = sizes[broker] if sizes[broker] > step * _NEARLY_EQUAL else step
-    return rounded
+    """Give all brokers the smallest size if all sizes are nearly equal."""
+    least, most = min(sizes.values(), default=0), max(sizes.values(), default=0)
+    return dict.fromkeys(sizes, least) if most <= least * _NEARLY_EQUAL else dict(sizes)
 
 
 def _beside_other_files(

@@ -1,5 +1,6 @@
 """Shares follow capacity, leaders are weighted by traffic, and a missed goal is named with its obstacle."""
 
+import random
 from collections import Counter
 
 import pytest
@@ -43,7 +44,7 @@ def test_a_drain_does_not_fill_a_small_disk(seed):
     capacities = {broker: int(size / 0.6) for broker, size in sizes.items()}
     plan = balance(partitions, BalanceGoal(racks(30), drain=frozenset({0}), capacities=capacities))
     best = 0.6 + sizes[0] / sum(capacities[broker] for broker in range(3, 30, 3))
-    assert max(fullness(after(partitions, plan), capacities)) <= best + 0.015
+    assert max(fullness(after(partitions, plan), capacities)) <= best + 0.006
 
 
 @pytest.mark.parametrize(
@@ -116,3 +117,36 @@ def test_a_missed_goal_is_named_with_its_obstacle(partitions, goal, measure, obs
     plan = balance(partitions, BalanceGoal(TWO, **goal))
     assert (plan.reached, [missed.measure for missed in plan.missed]) == (False, [measure])
     assert obstacle in plan.missed[0].obstacle
+
+
+def on_four_disks(seed, smallest):
+    chance, partitions = random.Random(seed), []
+    for name, count in enumerate((12, 12, 12, 8, 6, 6, 4)):
+        rate, replicas = chance.randint(200, 2000), [((name + at) % 4, (name + at + 1) % 4) for at in range(count)]
+        partitions += topic(f"t{name}", replicas, rate * 2000, bytes_per_s=rate)
+    capacities = {broker: size << 20 for broker, size in enumerate((smallest, 200, 200, 320))}
+    goal = BalanceGoal(dict.fromkeys(capacities), capacities=capacities, **EVERYTHING)
+    plan = balance(partitions, goal)
+    return goal, plan, after(partitions, plan)
+
+
+@seeded
+def test_a_small_disk_leads_as_much_traffic_as_its_replicas_allow(seed):
+    goal, _, now = on_four_disks(seed, 100)
+    assert max(led(now).values()) * 4 <= 1.06 * led(now).total()
+    assert balance(with_noise(now), goal).moved == {}
+
+
+@seeded
+def test_the_busiest_leader_is_compared_with_the_mean_and_the_small_disk_is_named(seed):
+    goal, plan, now = on_four_disks(seed, 50)
+    [missed] = [missed for missed in plan.missed if missed.measure == "led traffic"]
+    assert (missed.load, missed.share) == (max(led(now).values()), led(now).total() // 4)
+    assert missed.obstacle == "the disk of broker 0 holds too few replicas to lead an equal share"
+    assert balance(with_noise(now), goal).moved == {}
+
+
+def test_the_number_of_leaders_is_no_missed_goal_where_traffic_is_balanced():
+    quiet = [PlacedPartition((f"t{at}", 0), (2, 1), 10, bytes_per_s=100) for at in range(5)]
+    plan = balance(topic("busy", [(1, 2)], bytes_per_s=500) + quiet, BalanceGoal(TWO, **EVERYTHING))
+    assert (plan.moved, plan.missed) == ({}, ())

@@ -59,3 +59,9 @@ def test_missing_capacities_are_named():
 def test_health_judges_bytes_by_capacity(second, is_uneven):
     view = SimpleNamespace(log_dirs={1: [disk(1, 100, 60)], 2: [second]}, brokers=HOSTS, silent={})
     assert any(_by_bytes(view)) == is_uneven
+
+
+def test_sizes_are_exact_where_the_disks_that_stay_differ():
+    disks = [disk(1, 100, 4), disk(2, 104, 4), disk(3, 20, 1)]
+    assert capacities_of(disks, ONE_HOST).by_broker == {1: 100 * GIB, 2: 104 * GIB, 3: 20 * GIB}
+    assert capacities_of(disks, ONE_HOST, leaving=[3]).by_broker == {}
