@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+import textwrap
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Final, TypedDict
 
@@ -44,12 +46,23 @@ class ListedGate(TypedDict):
     sentence: str
 
 
+class ListedTopicShare(TypedDict):
+    broker: int
+    replicas: Annotated[int, "number of the topic's replicas on the broker"]
+    share: Annotated[float, "the broker's part of the topic's replicas by capacity, as far as racks allow"]
+
+
 class ListedUnevenTopic(TypedDict):
     name: str
     replica_gap: Annotated[
         int, "largest difference between two brokers in the topic's replica count, ignoring differences due to racks"
     ]
     leader_gap: Annotated[int, "largest difference between two brokers in the topic's number of preferred leaders"]
+    by_capacity: Annotated[
+        ListedTopicShare | None,
+        "the broker that is furthest from its share; null on equal disks. On unequal disks, replica_gap compares the "
+        "replicas beyond each broker's share, and leader_gap compares a leader only with its followers",
+    ]
 
 
 class PlannedReplicas(TypedDict):
@@ -87,6 +100,14 @@ class ListedReassignmentPlan(TypedDict):
 def _spread_text(topic: ListedUnevenTopic | None) -> str:
     if topic is None:
         return "every topic is spread evenly over the brokers"
+    if furthest := topic["by_capacity"]:
+        replicas = (
+            f"broker {furthest['broker']} holds {counted(furthest['replicas'], 'replica')} "
+            f"for a share of {furthest['share']:.1f} by capacity"
+        )
+        leaders = f"a broker leads {topic['leader_gap']} more of its partitions than one of that broker's followers"
+        uneven = [replicas] * (topic["replica_gap"] > 1) + [leaders] * (topic["leader_gap"] > 1)
+        return f"topic {topic['name']} is the least even: {'; '.join(uneven)}"
     gaps = f"{counted(topic['replica_gap'], 'replica')} and {counted(topic['leader_gap'], 'leader')}"
     return f"brokers differ most in topic {topic['name']}, by {gaps}"
 
@@ -144,7 +165,18 @@ def _headline(plan: Mapping[str, Any]) -> str:
         for move in plan["moves"]
     ]
     grid = ["", *replica_grid(moves).lines(_GRID_ROWS), ""] if moves else []
-    return "".join(f"{neutral(line)}\n" for line in (*_totals(plan), *gates, *grid))
+    sentences = [_wrapped(neutral(line)) for line in (*_totals(plan), *gates)]
+    return "".join(f"{line}\n" for line in (*sentences, *map(neutral, grid)))
+
+
+def _wrapped(line: str) -> str:
+    """Wrap the line on a terminal. A line with a command stays whole, so that the command can be copied."""
+    from shutil import get_terminal_size
+
+    if not sys.stdout.isatty() or "logctl " in line:
+        return line
+    width = get_terminal_size().columns
+    return textwrap.fill(line, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
 
 
 def _chart(plan: Mapping[str, Any]) -> str:

@@ -83,8 +83,8 @@ class Reassign(NamedTuple):
         steps = tuple(_with_factor_topics(step, factors) for step in plan.steps)
         if self.goal and self.goal.has_rates:
             steps = with_wave_arguments(steps, rates_ms=self.goal.rates_ms or RATES_PERIOD_MS)
-        shares = self.goal.capacities(snapshot).notes if self.goal else ()
-        return plan._replace(steps=steps, summary=(*shares, *summary_lines(report)) if found.waves else ())
+        notes = [note for note in report["notes"] if note not in found.facts.rate_notes]
+        return plan._replace(steps=steps, summary=(*notes, *summary_lines(report)) if found.waves else ())
 
 
 def _with_factor_topics(step: Step, stated: Collection[str]) -> Step:

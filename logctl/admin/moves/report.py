@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from itertools import groupby
 from math import isfinite
 from typing import NamedTuple
 
-from logctl.admin.balance.evenness import TopicGaps, gaps_of
+from logctl.admin.balance.evenness import Racks, TopicGaps, gaps_of
+from logctl.admin.balance.layout import Replicas
 from logctl.admin.balance.planner import BalancedReplicas
+from logctl.admin.balance.quotas import Disks, quotas_of
 from logctl.admin.balance.waves import duration_s
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
@@ -21,10 +24,11 @@ from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warni
 from logctl.admin.moves.held import every_partition, listed
 from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.outlook import of_disks, of_placement
-from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedUnevenTopic
+from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedTopicShare, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
 from logctl.admin.topics.partitions import place_text
+from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition, by_topic
 
 
@@ -34,7 +38,7 @@ def report_of(
     """Return the report. `planned`: where the planner has chosen the moves, for the `goal`."""
     moves, rate = schedule.moves, schedule.limits.bytes_per_s
     takes_s = sum(duration_s(wave, rate) for wave in schedule.waves) if rate else None
-    before, after = _topic_gaps(schedule, planned, goal.selected(schedule.snapshot))
+    before, after = _spreads(schedule, planned, goal)
     consequences = (
         *of_placement(moves, schedule.snapshot, goal.factors_of(schedule.snapshot)),
         *of_disks(moves, schedule.facts),
@@ -49,27 +53,38 @@ def report_of(
         "throttle_bytes_per_second": rate,
         "duration_ms": round(takes_s * 1000) if takes_s is not None and isfinite(takes_s) else None,
         "gates": [{"gate": one.gate, "sentence": one.sentence} for one in schedule.closed],
-        "risks": [*assessed_risks(schedule), *_risks(schedule, planned), *_uneven_topics(before, after, planned)],
+        "risks": [
+            *assessed_risks(schedule),
+            *_risks(schedule, planned),
+            *_uneven_topics(before.gaps, after.gaps, planned),
+        ],
         "brokers": brokers_before_after(
             schedule.snapshot, schedule.partitions, {move.place: move.after for move in moves}
         ),
-        "worst_topic_before": _worst(before),
-        "worst_topic_after": _worst(after),
+        "worst_topic_before": before.worst,
+        "worst_topic_after": after.worst,
         "consequences": [consequence.document() for consequence in consequences],
         "moves": [
             {"topic": topic, "partition": number, "replicas_before": [*before], "replicas_after": [*after]}
             for (topic, number), before, after, *_ in sorted(moves)
         ],
-        "notes": [*(goal.capacities(schedule.snapshot).notes if planned else ()), *schedule.facts.rate_notes],
+        "notes": [
+            *(goal.capacities(schedule.snapshot).notes if planned else ()),
+            *schedule.facts.rate_notes,
+            *(_evened_topics(before.gaps, after.gaps) if goal.by in ("bytes", "rate") else ()),
+        ],
     }
 
 
 _GapsByTopic = Mapping[str, TopicGaps]
 
 
-def _topic_gaps(
-    schedule: MoveSchedule, planned: BalancedReplicas | None, topics: Collection[str]
-) -> tuple[_GapsByTopic, _GapsByTopic]:
+class _Spread(NamedTuple):
+    gaps: _GapsByTopic
+    worst: ListedUnevenTopic | None
+
+
+def _spreads(schedule: MoveSchedule, planned: BalancedReplicas | None, goal: MoveGoal) -> tuple[_Spread, _Spread]:
     """Before and after the moves. Brokers that the moves empty count only before, and excluded brokers not at all."""
     targets, running = {move.place: move.after for move in schedule.moves}, schedule.snapshot.brokers
     emptied = {broker for move in schedule.moves for broker in move.removing}
@@ -77,25 +92,48 @@ def _topic_gaps(
     staying = planned.brokers if planned else running.keys() - emptied
     racks_after = {broker: running[broker].rack for broker in staying}
     racks_before = racks_after | {broker: running[broker].rack for broker in emptied & running.keys()}
-    capacities = planned.capacities if planned else {}
+    capacities = planned.capacities if planned else goal.capacities(schedule.snapshot).by_broker
+    topics = goal.selected(schedule.snapshot)
     before, after, racks = {}, {}, racks_of(schedule.snapshot)
     for topic, group in groupby(
         (held for held in schedule.partitions if held.place[0] in topics), lambda held: held.place[0]
     ):
         partitions = list(group)
-        before[topic] = gaps_of([held.settled for held in partitions], racks_before, racks, capacities)
-        after[topic] = gaps_of(
-            [targets.get(held.place, held.target) for held in partitions], racks_after, racks, capacities
-        )
-    return before, after
+        before[topic] = [held.settled for held in partitions]
+        after[topic] = [targets.get(held.place, held.target) for held in partitions]
+    return _spread(before, racks_before, racks, capacities), _spread(after, racks_after, racks, capacities)
 
 
-def _worst(topics: _GapsByTopic) -> ListedUnevenTopic | None:
-    uneven = [name for name, gaps in topics.items() if not gaps.is_even]
+def _spread(
+    topics: Mapping[str, Sequence[Replicas]], racks: Racks, other_racks: Racks, capacities: Mapping[int, int]
+) -> _Spread:
+    gaps = {name: gaps_of(partitions, racks, other_racks, capacities) for name, partitions in topics.items()}
+    uneven = [name for name in gaps if not gaps[name].is_even]
     if not uneven:
+        return _Spread(gaps, None)
+    name = max(uneven, key=lambda name: (max(gaps[name]), sum(gaps[name])))
+    (replicas, leaders), furthest = gaps[name], _furthest(topics[name], Disks.of(racks, capacities))
+    return _Spread(gaps, {"name": name, "replica_gap": replicas, "leader_gap": leaders, "by_capacity": furthest})
+
+
+def _furthest(partitions: Sequence[Replicas], disks: Disks) -> ListedTopicShare | None:
+    """Return the broker that is furthest from its share of a topic's replicas; None on equal disks."""
+    if not disks.brokers:
         return None
-    name = max(uneven, key=lambda name: (max(topics[name]), sum(topics[name])))
-    return {"name": name, "replica_gap": topics[name].replicas, "leader_gap": topics[name].leaders}
+    count = Counter(broker for replicas in partitions for broker in replicas)
+    shares = quotas_of(disks, len(partitions), sum(count[broker] for broker, *_ in disks.brokers))
+    broker = max(shares, key=lambda broker: abs(count[broker] - shares[broker]))
+    return {"broker": broker, "replicas": count[broker], "share": round(shares[broker], 1)}
+
+
+def _evened_topics(before: _GapsByTopic, after: _GapsByTopic) -> list[str]:
+    names = [name for name, gaps in before.items() if gaps.replicas > max(1, after[name].replicas)]
+    if not names:
+        return []
+    return [
+        f"--balance evens the replicas of {counted(len(names), 'topic')} ({listed(names)}), "
+        "also where brokers already have their shares; --pin TOPIC leaves a topic in place"
+    ]
 
 
 def _uneven_topics(before: _GapsByTopic, after: _GapsByTopic, planned: BalancedReplicas | None) -> tuple[str, ...]:

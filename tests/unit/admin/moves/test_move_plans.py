@@ -13,11 +13,15 @@ from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.moves.cancel import CancelMoves
 from logctl.admin.moves.consequences import of_cancelled_moves
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, room_bytes
+from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.leftovers import UNCLAIMED
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
+from logctl.admin.moves.plan_listing import PLANNED, summary_lines
 from logctl.admin.moves.reassignment_files import read_targets
 from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.moves.report import report_of
+from logctl.admin.moves.schedule import schedule
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.client.admin.configs import Config, Entity
@@ -343,3 +347,37 @@ def test_one_plan_takes_bytes_and_write_rates():
     assert WRITE_RATES in operation.wants().resources
     seen = with_state(DISKS, sizes={("a", 0): 9, ("a", 1): 9})
     assert operation.plan(seen).title == "balance bytes and rate"
+
+
+def reports_on_unequal_disks():
+    """Return the report of a balance by bytes, and the report of the same moves without a goal, as from a file."""
+    partitions = tuple(Partition(at, at % 3 + 1, 0, (at % 3 + 1,), (at % 3 + 1,), ()) for at in range(12))
+    log_dirs = [BrokerLogDir(node, "/data", node << 30, node << 30, False, ()) for node in (1, 2, 3)]
+    seen = with_state(DISKS, log_dirs=log_dirs, sizes={("a", at): 10 for at in range(12)})
+    seen = seen._replace(topics={"a": Topic("a", bytes(16), False, partitions)})
+    goal = MoveGoal("bytes")
+    targets, planned = goal.targets(seen)
+    moves = schedule(targets, seen, MoveLimits())
+    return report_of("goal", moves, planned, goal), report_of("file", moves, None, MoveGoal())
+
+
+def test_plans_and_files_compare_topics_with_the_same_shares_by_capacity():
+    for report in reports_on_unequal_disks():
+        assert summary_lines(report)[:2] == (
+            "before: topic a is the least even: broker 1 holds 4 replicas for a share of 2.0 by capacity",
+            "after: every topic is spread evenly over the brokers",
+        )
+
+
+def test_a_balance_says_that_it_moves_replicas_for_even_topics():
+    assert "evens the replicas of 1 topic (a)" in " ".join(reports_on_unequal_disks()[0]["notes"])
+    seen = with_state(DISKS, sizes={("a", 0): 10, ("a", 1): 10})
+    assert "evens the replicas of 1 topic (a)" in " ".join(execute(seen, balance="bytes").summary)
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_the_summary_is_wrapped_only_on_a_terminal(monkeypatch, is_terminal):
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr("sys.stdout.isatty", lambda: is_terminal)
+    lines = PLANNED.nested.headline(reports_on_unequal_disks()[0]).splitlines()
+    assert (max(map(len, lines)) <= 80) is is_terminal
