@@ -22,6 +22,7 @@ from logctl.admin.timeline.end_search import search_times
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.group_kinds import topics_read
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.admin.partition_offsets import edges, spots_at
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
@@ -70,6 +71,7 @@ def past_traffic(
     places = [place for place, size in sizes.items() if size and place[0] in cluster.topic_ids]
     try:
         logs, gaps = _search(cluster, places, period_ms, deadline.at_most(deadline.left_s / 2))
+        sizes = {**sizes, **_leader_sizes(cluster, logs, deadline.at_most(deadline.left_s / 4))}
         compacted, tiered, undescribed = _storage(cluster, by_topic(logs), deadline)
     except LogctlError as error:
         return PastTraffic(
@@ -85,7 +87,9 @@ def past_traffic(
     writes |= {place: present.get(place, 0) for place in gaps}
     readers, has_all_groups = _readers(cluster, logs, deadline) if any(writes.values()) else (Counter[str](), True)
 
-    notes = [f"rates are means of the last {duration_text(period_ms)}; led traffic is writes plus reads by groups"]
+    is_sampled = any(writes.values()) and not record_bytes
+    source = "the present growth of the logs" if is_sampled else f"means of the last {duration_text(period_ms)}"
+    notes = [f"rates are {source}; led traffic is writes plus reads by groups"]
     if short := {topic for (topic, _), span_ms in spans_ms.items() if span_ms < 0.9 * period_ms} - compacted:
         notes.append(f"the records cover only a part of that time for {_named(short)}")
     for reason in sorted({*gaps.values()}):
@@ -115,6 +119,23 @@ def _search(
         elif max(first, spot.offset) < end:
             logs[place] = _Written(first, spot.offset, end, age_ms)
     return logs, gaps
+
+
+def _leader_sizes(cluster: Cluster, logs: _Logs, deadline: Deadline) -> ByPartition:
+    """Return the present size on the leader of each log that has lost records. Each replica deletes segments at its own
+    time, so only this size matches the offsets that the leader has just reported."""
+    trimmed = [place for place, log in logs.items() if log.first]
+    led = {broker: {*places} for broker, places in cluster.by_leader(trimmed).items() if broker >= 0}
+    try:
+        log_dirs = describe_log_dirs(cluster, deadline, tuple(led), by_topic(trimmed)).found if led else ()
+    except LogctlError:
+        return {}
+    return {
+        place: replica.size_bytes
+        for log_dir in log_dirs
+        for replica in log_dir.replicas
+        if (place := (replica.topic, replica.partition)) in led.get(log_dir.broker, ()) and not replica.is_future
+    }
 
 
 def _storage(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> tuple[set[str], set[str], set[str]]:

@@ -1,0 +1,41 @@
+"""Past rates, from given answers of a cluster."""
+
+from collections import Counter
+from unittest.mock import Mock
+
+import pytest
+
+from logctl.admin.usage import traffic
+from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
+from logctl.client.deadline import Deadline
+
+PLACE = "short", 0
+
+
+@pytest.fixture
+def measure(monkeypatch):
+    """Return a function that measures a partition with 9 kB on its leader and 12 kB on its follower."""
+    log_dirs = [
+        BrokerLogDir(broker, "/a", None, None, False, (LogDirReplica(*PLACE, size, 0, False),))
+        for broker, size in ((1, 9000), (2, 12_000))
+    ]
+    cluster = Mock(topic_ids={"short": None}, by_leader=lambda places: {1: [*places]})
+    monkeypatch.setattr(traffic, "describe_log_dirs", lambda *_: Mock(found=log_dirs))
+    monkeypatch.setattr(traffic, "spots_at", lambda *_: Mock(found={}))
+    monkeypatch.setattr(traffic, "_storage", lambda *_: (set(), set(), set()))
+    monkeypatch.setattr(traffic, "_shorter_spans_ms", lambda *_: {})
+    monkeypatch.setattr(traffic, "_readers", lambda *_: (Counter(), True))
+
+    def measured(logs):
+        monkeypatch.setattr(traffic, "_search", lambda *_: (logs, {}))
+        return traffic.past_traffic(cluster, {PLACE: 12_000}, {PLACE: 7}, 90_000, Deadline(30))
+
+    return measured
+
+
+def test_a_segment_that_only_the_leader_has_deleted_does_not_raise_the_rate(measure):
+    assert measure({PLACE: traffic._Written(30, 30, 120, 90_000)}).writes == {PLACE: 100}
+
+
+def test_sampled_rates_are_not_called_means(measure):
+    assert "means" not in measure({}).notes[0]
