@@ -73,7 +73,8 @@ class Reassign(NamedTuple):
         parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
         plan = joined_plans(report["name"], parts, snapshot.cluster_id)
         if self.goal is not None:
-            plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *plan.warnings))
+            lowered = self.goal.capacities(snapshot).warnings
+            plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *lowered, *plan.warnings))
         if not plan.steps:
             warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"], *found.facts.rate_notes[1:])))
             return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)
@@ -125,13 +126,12 @@ class FillNode(NamedTuple):
             return Plan(
                 title,
                 notes=(f"broker {self.node_id} {state} of the cluster's replicas",),
-                warnings=(*missed, *foreign_throttle_warnings(snapshot)),
+                warnings=(*missed, *capacities.warnings, *foreign_throttle_warnings(snapshot)),
                 cluster_id=snapshot.cluster_id,
             )
         plan = schedule(wanted, snapshot, self.pace).plan(title, elects=True)
-        return plan._replace(
-            warnings=(*plan.warnings, *missed, *unevenness_warnings(planned.made_uneven)), summary=capacities.notes
-        )
+        warnings = (*plan.warnings, *missed, *capacities.warnings, *unevenness_warnings(planned.made_uneven))
+        return plan._replace(warnings=warnings, summary=capacities.notes)
 
 
 class RollBack(NamedTuple):

@@ -69,7 +69,7 @@ def report_of(
             for (topic, number), before, after, *_ in sorted(moves)
         ],
         "notes": [
-            *(goal.capacities(schedule.snapshot).notes if planned else ()),
+            *(goal.capacities(schedule.snapshot).sentences if planned else ()),
             *schedule.facts.rate_notes,
             *(_evened_topics(before.gaps, after.gaps) if goal.by in ("bytes", "rate") else ()),
         ],

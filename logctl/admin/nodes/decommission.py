@@ -155,7 +155,7 @@ class Decommission(NamedTuple):
         plan = found.plan("", self._sentence, elects=elects)
         uneven = unevenness_warnings(planned.made_uneven) if planned else ()
         return _Part(
-            plan.changes, plan.steps, (*plan.warnings, *uneven), goal.capacities(snapshot).notes if mine else ()
+            plan.changes, plan.steps, (*plan.warnings, *uneven), goal.capacities(snapshot).sentences if mine else ()
         )
 
     def _sentence(self, wave: Wave) -> str:

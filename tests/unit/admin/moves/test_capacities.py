@@ -42,7 +42,7 @@ def test_capacities(others, expected):
 
 def test_brokers_on_one_volume_have_equal_shares_and_one_usage():
     shared = [disk(1, 100, 40, 20), disk(2, 100, 10, 50), disk(3, 100, 0, 61)]
-    assert capacities_of(shared, ONE_HOST) == ({}, ())
+    assert capacities_of(shared, ONE_HOST) == ({}, (), ())
     assert used_shares(shared, ONE_HOST, {1: -20 * GIB, 3: 20 * GIB}) == dict.fromkeys(ONE_HOST, 0.6)
 
 
@@ -65,3 +65,33 @@ def test_sizes_are_exact_where_the_disks_that_stay_differ():
     disks = [disk(1, 100, 4), disk(2, 104, 4), disk(3, 20, 1)]
     assert capacities_of(disks, ONE_HOST).by_broker == {1: 100 * GIB, 2: 104 * GIB, 3: 20 * GIB}
     assert capacities_of(disks, ONE_HOST, leaving=[3]).by_broker == {}
+
+
+EQUAL = {
+    "four empty volumes": [disk(1, 400, 40), disk(2, 400, 50), *(disk(3, 100, 0, path=path) for path in "wxyz")],
+    "similar usage": [disk(1, 400, 8, 44), disk(2, 200, 4, 22), disk(2, 200, 4, 23, "/b")],
+    "equal volumes, one empty": [disk(1, 100, 6, 7), disk(2, 100, 6, 7), disk(3, 100, 0, 7)],
+    "new brokers": [disk(1, 100, 40), disk(2, 100, 0), disk(3, 100, 0)],
+    "one volume under heavy writes": [disk(1, 100, 20, 40), disk(2, 100, 20, 40), disk(3, 100, 20, 41)],
+}
+
+
+@pytest.mark.parametrize("disks", EQUAL.values(), ids=EQUAL)
+def test_equal_space_on_one_host_gives_equal_shares(disks):
+    assert capacities_of(disks, ONE_HOST).by_broker == {}
+
+
+def test_empty_directories_follow_the_same_paths_of_other_brokers():
+    empty = [disk(2, 200, 0), disk(2, 200, 0, path="/b")]
+    found = capacities_of([disk(1, 100, 2, 2), disk(1, 100, 2, 2, "/b"), *empty], HOSTS)
+    assert found.by_broker[2] == 200 * GIB
+    assert "count once" in found.notes[-1]
+    found = capacities_of([disk(1, 100, 4), *empty], HOSTS)
+    assert found.by_broker[2] == 400 * GIB
+    assert "broker 2 are assumed to be separate" in found.notes[-1]
+
+
+def test_a_lowered_share_is_a_warning():
+    [warning] = capacities_of([disk(1, 100, 60), disk(2, 100, 0, 40)], HOSTS).warnings
+    assert "broker 2" in warning
+    assert "after a minute" in warning
