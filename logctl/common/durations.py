@@ -51,10 +51,10 @@ def span_ms(text: str) -> float | None:
     return total_ms if total_ms < float("inf") else None
 
 
-def parse_duration_s(text: str) -> float:
-    """A duration above zero, in seconds. A number without a unit means seconds. Raises UsageError."""
+def parse_duration_s(text: str, *, allows_zero: bool = False) -> float:
+    """A duration in seconds, by default above zero. A number without a unit means seconds. Raises UsageError."""
     duration_ms = span_ms(f"{text}s" if _is_bare_number(text) else text)
-    if not duration_ms:
+    if duration_ms is None or not (duration_ms or allows_zero):
         raise UsageError(f"{text!r} is not a duration", "write a duration such as 30, 30s, 500ms, 2m, 1h, 7d or 1w")
     return duration_ms / 1000
 

@@ -284,7 +284,7 @@ def execute(
             tolerance_percent=tolerance,
             pinned=pin,
             excluded=_brokers(exclude, "--exclude"),
-            rates_ms=None if rates_over is None else round(parse_duration_s(rates_over) * 1000),
+            rates_ms=None if rates_over is None else round(parse_duration_s(rates_over, allows_zero=True) * 1000),
         )
         if file is None:
             return ContinuableMoves(Reassign(goal, limits))

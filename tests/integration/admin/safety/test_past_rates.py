@@ -56,7 +56,7 @@ def test_a_job_counts_as_a_reader_and_a_retired_group_does_not(logctl, measure):
     assert measure(2.5)[:2] == (80, 80)
 
 
-@pytest.mark.parametrize("options", ["bytes --rates-over 1h", "rate --rates-over 1s"])
+@pytest.mark.parametrize("options", ["bytes --rates-over 1h", "rate --rates-over 1s", "rate --rates-over 0"])
 def test_a_period_without_effect_is_refused(logctl, options):
     assert "--rates-over" in logctl(f"reassign plan --balance {options}", 2).err
 
