@@ -54,7 +54,8 @@ _SIGNS: Final = {"+": LineRole.ADDED, "-": LineRole.REMOVED, "~": LineRole.CHANG
 class PreviewLine(NamedTuple):
     """One line of a preview. `lead` stands before the text, and a wrapped text continues below its own start. `mark`
     follows the text, in the colour of `risk`. `chart`: returns the lines that a terminal shows above the text, for a
-    width and whether only ASCII can be shown. `is_charted`: a terminal leaves the line out, as a chart replaces it."""
+    width and whether only ASCII can be shown. `is_charted`: a terminal leaves the line out, as a chart replaces it.
+    `needs_chart`: the text only explains the chart, and is left out with the chart."""
 
     text: str
     role: LineRole = LineRole.PLAIN
@@ -63,6 +64,7 @@ class PreviewLine(NamedTuple):
     risk: Risk = Risk.SAFE
     chart: Callable[[int, bool], list[str]] | None = None
     is_charted: bool = False
+    needs_chart: bool = False
 
 
 class Preview(NamedTuple):
@@ -121,7 +123,8 @@ def with_charts(lines: Iterable[PreviewLine], width: int, is_ascii: bool = False
 def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: str = "") -> str:
     """Return the lines as text. Advice and lines of files are never wrapped, so that they can be copied."""
     pieces = []
-    for line in lines if width is None else with_charts(lines, width - len(indent) - 1, shows_only_ascii()):
+    plain = (line for line in lines if not line.needs_chart)
+    for line in plain if width is None else with_charts(lines, width - len(indent) - 1, shows_only_ascii()):
         lead, text = indent + neutral(line.lead), neutral(line.text + line.mark)
         if width is None or line.role not in (LineRole.PLAIN, LineRole.WARNING) or len(lead + text) <= width:
             pieces.append(lead + text if text or line.lead else "")
@@ -227,7 +230,8 @@ def _with_chart(line: PreviewLine, entry: Consequence, *, is_verbose: bool) -> P
         return line._replace(is_charted=entry.kind == BROKER_LOAD and not is_verbose)
     from logctl.admin.changes.load_chart import load_chart
 
-    return line._replace(chart=partial(load_chart, entry.fields["brokers"], shows_all=is_verbose))
+    chart = partial(load_chart, entry.fields["brokers"], shows_all=is_verbose)
+    return line._replace(chart=chart, needs_chart=not entry.fields.get("rates_ms"))
 
 
 def warning_sentences(plan: Plan) -> list[str]:

@@ -80,7 +80,9 @@ def of_broker_loads(plan: Plan, session: Session) -> Iterator[Consequence]:
     source, *caveats = facts_of(snapshot).rate_notes or (
         "rates are unknown, because the cluster reports no partition sizes",
     )
-    yield note(BROKER_CHART, source, brokers=brokers_before_after(snapshot, partitions, after))
+    if not period_ms:  # only the chart uses the rates
+        source, caveats = "; ".join([source, *caveats]), []
+    yield note(BROKER_CHART, source, brokers=brokers_before_after(snapshot, partitions, after), rates_ms=period_ms)
     yield from (note("rates-incomplete", caveat) for caveat in caveats)
 
 

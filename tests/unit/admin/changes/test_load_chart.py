@@ -30,5 +30,5 @@ def test_many_idle_brokers_show_the_extremes_of_their_counts():
 
 def test_only_a_terminal_gets_bars_in_place_of_rows():
     lines = consequence_lines([note(BROKER_LOAD, "row"), note(BROKER_CHART, "rates", brokers=[load(1, 8, 5)])], (), "")
-    assert lines_text(lines).split() == ["row", "rates"]
+    assert lines_text(lines).split() == ["row"]
     assert lines_text(lines, 80).split()[0] == "BROKER"

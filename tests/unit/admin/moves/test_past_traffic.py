@@ -5,6 +5,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from logctl.admin.changes.consequence import BROKER_CHART, note
+from logctl.admin.changes.preview import consequence_lines, lines_text
 from logctl.admin.usage import traffic
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 from logctl.client.deadline import Deadline
@@ -39,3 +41,9 @@ def test_a_segment_that_only_the_leader_has_deleted_does_not_raise_the_rate(meas
 
 def test_sampled_rates_are_not_called_means(measure):
     assert "means" not in measure({}).notes[0]
+
+
+@pytest.mark.parametrize("rates_ms", [None, 3_600_000])
+def test_a_piped_preview_explains_rates_only_if_the_plan_rests_on_them(rates_ms):
+    lines = consequence_lines([note(BROKER_CHART, "rates are means", brokers=[], rates_ms=rates_ms)])
+    assert ("rates" in lines_text(lines)) == bool(rates_ms)
