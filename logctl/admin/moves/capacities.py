@@ -10,6 +10,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
+from math import isclose
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import size_text
@@ -99,6 +100,23 @@ def _report_same_space(directories: list[BrokerLogDir], drift: float) -> bool:
     return sum(entry.size_bytes for entry in directories) <= total - free + total * _SAME_FREE
 
 
+def _split_twins(groups: list[list[BrokerLogDir]]) -> list[list[BrokerLogDir]]:
+    """Divide a broker's directories if each directory's own logs explain the used bytes, judged by a directory that
+    is alone on its volume. Preallocated files can take so much that the logs of two volumes would fit into one."""
+
+    def log_part(entry: BrokerLogDir) -> float:
+        return entry.size_bytes / max(1, (entry.total_bytes or 0) - (entry.usable_bytes or 0))
+
+    usual = max((log_part(group[0]) for group in groups if len(group) == 1), default=0)
+    parts: list[list[BrokerLogDir]] = []
+    for group in groups:
+        are_twins = usual and all(
+            entry.broker == group[0].broker and isclose(log_part(entry), usual, rel_tol=_SAME_USAGE) for entry in group
+        )
+        parts += [[entry] for entry in group] if are_twins else [group]
+    return parts
+
+
 def _split_empty(group: list[BrokerLogDir], shown: Mapping[str, str]) -> list[list[BrokerLogDir]]:
     """Divide empty directories, which look alike on any volumes. `shown`: each path's volume on brokers with logs."""
     parts: dict[tuple[int, str], list[BrokerLogDir]] = {}
@@ -112,7 +130,7 @@ def _volumes(log_dirs: Collection[BrokerLogDir], brokers: Brokers, drift: float)
     `drift`: the part of a shared volume by which the reports of two brokers may differ."""
     working = [entry for entry in log_dirs if entry.failure is None]
     uncordoned = {entry.broker for entry in working if not entry.cordoned}
-    groups = _grouped(working, brokers, lambda group: _report_same_space(group, drift))
+    groups = _split_twins(_grouped(working, brokers, lambda group: _report_same_space(group, drift)))
     sized = [(group, any(entry.size_bytes for entry in group)) for group in groups]
     shown = {entry.path: group[0].path for group, has_logs in sized if has_logs for entry in group}
     volumes: dict[int, list[_Volume]] = {}

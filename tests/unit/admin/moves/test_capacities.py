@@ -70,6 +70,8 @@ def test_sizes_are_exact_where_the_disks_that_stay_differ():
 EQUAL = {
     "four empty volumes": [disk(1, 400, 40), disk(2, 400, 50), *(disk(3, 100, 0, path=path) for path in "wxyz")],
     "similar usage": [disk(1, 400, 8, 44), disk(2, 200, 4, 22), disk(2, 200, 4, 23, "/b")],
+    "identical usage": [disk(1, 400, 24, 26), disk(2, 200, 12, 13), disk(2, 200, 12, 13, "/b")],
+    "evenly filled directories of one volume": [disk(1, 400, 20, 22), disk(2, 400, 12, 38), disk(2, 400, 12, 38, "/b")],
     "equal volumes, one empty": [disk(1, 100, 6, 7), disk(2, 100, 6, 7), disk(3, 100, 0, 7)],
     "new brokers": [disk(1, 100, 40), disk(2, 100, 0), disk(3, 100, 0)],
     "one volume under heavy writes": [disk(1, 100, 20, 40), disk(2, 100, 20, 40), disk(3, 100, 20, 41)],
