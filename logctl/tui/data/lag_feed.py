@@ -17,6 +17,8 @@ from logctl.client.deadline import now_ms
 from logctl.tui.data.collect import Item, ReadItems
 
 _PARTITIONS_KEPT: Final = 12
+_MANY_GROUPS: Final = 100
+"""Among more groups, a consumer group that keeps up lists one partition. Its pane reads the other partitions."""
 
 
 class _Row(NamedTuple):
@@ -38,15 +40,18 @@ class LagFeed:
             cluster.refresh(deadline, None)  # lets the samples choose the cheaper metadata request
         groups, failures = self._sampler.for_listing(cluster, deadline, batch_jobs(cluster, now_ms()), session.watched)
         expiries = self._expiries.read(cluster, idle_groups(groups), deadline.at_least(session.timeout_s))
-        self._rows = {judged.found.group.name: self._row(judged, expiries) for judged in groups}
+        self._rows = {judged.found.group.name: self._row(judged, expiries, len(groups)) for judged in groups}
         errors = {name: error.message for name, error in failures.items()}
         return ReadItems([row.item for row in self._rows.values()], errors)
 
-    def _row(self, judged: JudgedGroup, expiries: Mapping[str, OffsetExpiry]) -> _Row:
+    def _row(self, judged: JudgedGroup, expiries: Mapping[str, OffsetExpiry], group_count: int) -> _Row:
         """Return a group's row, which is the last row if the group is idle and has no record that ages."""
         name = judged.found.group.name
         last, expiry = self._rows.get(name), expiries.get(name)
         if last and last.judged is judged and last.expiry == expiry and not last.item["total_lag"]:
             return last
-        item = {**group_item(judged, now_ms(), True, expiry), "partitions": worst_partitions(judged, _PARTITIONS_KEPT)}
+        group, verdict = judged.found.group, judged.verdict
+        keeps_up = verdict.word == "ok" and not verdict.progress and group.members and group.kind != "share"
+        kept = 1 if keeps_up and group_count > _MANY_GROUPS else _PARTITIONS_KEPT
+        item = {**group_item(judged, now_ms(), True, expiry), "partitions": worst_partitions(judged, kept)}
         return _Row(judged, expiry, item)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
+from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS, figure_texts
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 
+_ROWS: Final = 12
 _BAR_CELLS: Final = 12
 _UNASSIGNED: Final = "(no member)"
 
@@ -52,7 +54,16 @@ def _read_shares(group: str, session: Session, visible: Sequence[str]) -> ReadIt
         }
         for name, owned in lags.items()
     ]
-    offsets = {f"{row.topic}:{row.partition}": {"committed": row.committed, "lag": row.lag} for row in lag.partitions}
+    offsets = {
+        f"{row.topic}:{row.partition}": {
+            "topic": row.topic,
+            "partition": row.partition,
+            "committed": row.committed,
+            "lag": row.lag,
+            "client_id": row.member.client_id if row.member else None,
+        }
+        for row in lag.partitions
+    }
     return ReadItems(sorted(items, key=lambda member: -(member["lag"] or 0)), facts={"partitions": offsets})
 
 
@@ -62,6 +73,9 @@ def lag_tables(store: ReadingStore, group: Item) -> Sequence[PaneTable]:
     shares = ReadItems(()) if store.is_stale(source) else store.value(source.name)
     offsets = shares.facts.get("partitions", {})
     partitions = [{**row, **offsets.get(_place(row), {})} for row in group["partitions"]]
+    if len(partitions) == 1 and offsets:  # one partition of a group that keeps up stands for all
+        largest = nlargest(_ROWS, offsets.values(), key=lambda row: row["lag"] or 0)
+        partitions = [{**partitions[0], **row} for row in largest]
     of_partitions = [
         listed(Column("PARTITION", _place)),
         listed(count("COMMITTED", "committed", spare=3)),

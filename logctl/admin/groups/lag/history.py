@@ -11,6 +11,7 @@ from array import array
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from operator import ge
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.habits import Habits
@@ -211,7 +212,12 @@ class GroupHistory:
         if not is_first and bool(lag.group.members) != bool(earlier.group.members):
             self._follow_runs(at_s)
             self.memberless_moves, self.rewinds, self.started_s = 0, {}, at_s
-        thin(self.samples, max(HISTORY_S, 4 * self.habits.interval_s))
+        thin(self.samples, max(HISTORY_S, 4 * self.habits.interval_s), is_calm=self._is_calm)
+
+    @property
+    def _is_calm(self) -> bool:
+        """Return whether the group has committed all that had been written three samples ago."""
+        return all(map(ge, self.samples[-1].committed, self.samples[-4:][0].ends))
 
     @property
     def _is_unsettled(self) -> bool:
@@ -224,7 +230,7 @@ class GroupHistory:
         self.samples.append(self.samples[-1]._replace(at_s=at_s))
         if self.lag.group.members:
             self.members_seen_s = at_s
-        thin(self.samples, HISTORY_S)
+        thin(self.samples, HISTORY_S, is_calm=True)
 
     def _follow_runs(self, at_s: float) -> None:
         """Note that the group has got its first member or lost its last. A job's run moves positions, and is not much

@@ -17,6 +17,8 @@ SLACK_S: Final = 10.0
 """How long a consumer that keeps up may take from a record's arrival to the end of its processing."""
 _STEPS: Final = 4
 _SAMPLES_KEPT: Final = 48
+_CALM_SAMPLES_KEPT: Final = 16
+_LONG_STEP_S: Final = 12.0
 _FEWEST_RECORDS: Final = 10
 """A queue of fewer records can form by chance."""
 _LEVEL: Final = 0.8
@@ -46,12 +48,14 @@ class LagPoint(NamedTuple):
         return max(0, self.end - self.committed)
 
 
-def thin(samples: list[_Sample], span_s: float) -> None:
-    """Drop the samples that are older than the span, and one more if there are too many. Recent samples stay dense."""
+def thin(samples: list[_Sample], span_s: float, *, is_calm: bool = False) -> None:
+    """Drop the samples that are older than the span, and more if there are too many. Recent samples stay dense.
+    `is_calm`: the group keeps up. With the long steps of a large cluster, few samples then cover its trend."""
     now_s = samples[-1].at_s
     while len(samples) > _STEPS and now_s - samples[1].at_s >= span_s:
         del samples[0]
-    if len(samples) > _SAMPLES_KEPT:
+    is_sparse = is_calm and len(samples) > _STEPS and now_s - samples[-1 - _STEPS].at_s >= _STEPS * _LONG_STEP_S
+    while len(samples) > (_CALM_SAMPLES_KEPT if is_sparse else _SAMPLES_KEPT):
         times_s = [sample.at_s for sample in samples]
         pairs = zip(times_s, times_s[2:-1], strict=False)
         gaps = [(after_s - before_s) / (now_s - before_s + TREND_S) for before_s, after_s in pairs]
