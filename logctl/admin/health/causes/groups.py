@@ -112,7 +112,7 @@ def _date(found: Cause, evidence: Evidence, backlog: Backlog) -> None:
         found["since_ms"], found["may_be_older"] = onset.at_ms, onset.is_minimum
     elif found["kind"] == "group-falling-behind":
         found["may_be_older"] = True
-    elif verdict.still_s and found["severity"] != "info":
+    elif verdict.still_s and (found["severity"] != "info" or found["kind"] == "group-stalled"):
         since_ms = found["since_ms"] = found["since_ms"] or evidence.now_ms - round(verdict.still_s * 1000)
         found["may_be_older"] = (entry.oldest_ms or 0) < since_ms - _PAST_STEP_MS
 

@@ -352,3 +352,10 @@ def test_new_records_make_an_expiry_a_warning_and_merged_notes_give_the_first_ti
     assert [(cause["severity"], cause["subject"]) for cause in others] == [("warning", "group g0")]
     assert "the first in 3 h" in lines[0]
     assert "--export" in lines[0]
+
+
+def test_a_suspected_stall_dates_from_the_standstill():
+    suspect = backlog(None, progress="overdue")
+    standing = tuple((entry, verdict._replace(still_s=25.0)) for entry, verdict in suspect.partitions)
+    [cause] = causes(backlogs=[suspect._replace(partitions=standing)])
+    assert cause["since_ms"] == NOW_MS - 25_000
