@@ -159,10 +159,10 @@ def _shorter_spans_ms(
     by_recent_ms: dict[int, list[TopicPartition]] = {}
     for topic, numbers in by_topic(logs).items():
         own = {(topic, number): logs[topic, number] for number in numbers}
-        if any(log.start for log in own.values()):
-            ages = {at: log.age_ms for at, log in own.items() if topic in compacted or 0 < log.start <= log.first}
-        else:
-            ages = dict.fromkeys(own, max(log.age_ms for log in own.values()))
+        ages = {at: log.age_ms for at, log in own.items() if topic in compacted or 0 < log.start <= log.first}
+        if all(log.start <= log.first for log in own.values()):  # the topic has no older record
+            oldest_ms = max(log.age_ms for log in own.values())
+            ages |= {place: oldest_ms for place, log in own.items() if not log.start}
         if ages:
             spans_ms |= {place: min(period_ms, max(_SHORTEST_MS, age_ms)) for place, age_ms in ages.items()}
             # A quarter to a half of the age; as a power of two, so that topics share their requests.

@@ -47,3 +47,9 @@ def test_sampled_rates_are_not_called_means(measure):
 def test_a_piped_preview_explains_rates_only_if_the_plan_rests_on_them(rates_ms):
     lines = consequence_lines([note(BROKER_CHART, "rates are means", brokers=[], rates_ms=rates_ms)])
     assert ("rates" in lines_text(lines)) == bool(rates_ms)
+
+
+def test_a_young_topic_stays_young_while_retention_has_trimmed_only_some_partitions(monkeypatch):
+    monkeypatch.setattr(traffic, "search_times", lambda cluster, places, *_: {at: [Mock(offset=1)] for at in places})
+    logs = {PLACE: traffic._Written(30, 30, 120, 90_000), ("short", 1): traffic._Written(0, 0, 120, 120_000)}
+    assert traffic._shorter_spans_ms(None, logs, (), 3_600_000, None) == {PLACE: 90_000, ("short", 1): 120_000}
