@@ -125,7 +125,7 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
     if needed:
         sizes = listed(f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items()))
         sentence = f"not enough disk space for {sizes}: {RESERVE_PERCENT}% of each disk must stay free"
-        yield ClosedGate("disk", sentence)
+        yield ClosedGate("disk", f"{sentence}; replicas that have just left a broker keep their space for a minute")
 
 
 def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedGate]:
