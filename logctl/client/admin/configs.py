@@ -20,7 +20,7 @@ from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.amounts import in_unit_of
-from logctl.common.errors import LogctlError, NotFound, Unreachable, UsageError
+from logctl.common.errors import LogctlError, NotFound, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import RequestMessage, ResponseT
 
@@ -382,7 +382,7 @@ def alter_configs(
     gathered = _ask_owners(cluster, changes, lambda owned: _alter_request(owned, changes, validate_only), deadline)
     responses = {id(response): response for response in gathered.answers.values()}.values()
     results = {(each.resource_type, each.resource_name): each for response in responses for each in response.responses}
-    outcomes = {entity: _altered(entity, results[entity.resource]) for entity in gathered.answers}
+    outcomes = {entity: _altered(entity, results.get(entity.resource)) for entity in gathered.answers}
     return Gathered(outcomes, gathered.missing)
 
 
@@ -439,7 +439,9 @@ def _replace_request(values: Mapping[Entity, Mapping[str, str | None]], validate
     return wire.AlterConfigsRequest(resources=resources, validate_only=validate_only)
 
 
-def _altered(entity: Entity, result: AlterConfigsResourceResponse) -> LogctlError | None:
+def _altered(entity: Entity, result: AlterConfigsResourceResponse | None) -> LogctlError | None:
+    if result is None:
+        return OperationFailed(f"the broker's response has no result for {entity}", "check whether the change was made")
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION and entity.kind == "topic":
         return unknown_topics([entity.name], ())
     return refusal_in(result, f"cannot change {entity}")
