@@ -206,6 +206,14 @@ def _of_worst_topic(when: str, title: str, field: str) -> Column:
     return Column(f"{title}-{when.upper()}", cell, number=field != "name")
 
 
+def _by_capacity(when: str) -> Column:
+    def cell(plan: Mapping[str, Any]) -> str:
+        furthest = (plan[f"worst_topic_{when}"] or {}).get("by_capacity") or {}
+        return " ".join(f"{field}={value}" for field, value in furthest.items())
+
+    return Column(f"BY-CAPACITY-{when.upper()}", cell)
+
+
 _CHANGES = _change("replicas", count_text), _change("leaders", count_text), _change("bytes", size_text)
 _BEFORE = (
     count("REPLICAS-BEFORE", "replicas_before", wide=True),
@@ -228,6 +236,7 @@ _OF_PLAN = (
         for title, field in (("WORST-TOPIC", "name"), ("REPLICA-GAP", "replica_gap"), ("LEADER-GAP", "leader_gap"))
     ),
     Column("CONSEQUENCES", lambda plan: consequences_cell(plan["consequences"])),
+    *map(_by_capacity, ("before", "after")),
 )
 PLANNED = Listing(
     "plans",
