@@ -3,10 +3,10 @@
     .venv/bin/python tests/bench/ordinary.py [--shapes light,wide] [--rounds 3] [--seconds 10] [--rate wide=5000]
 
 Records have 200 to 1,000 bytes. A delay runs from when a record was due until a consumer has it, and includes the
-producer's linger of 5 ms. Each broker first runs the shape until its CPU is level. The brokers then take turns, and the
-table shows medians with the range in brackets. If clients and brokers together fill the machine, lower the rate.
-`heavy` is `wide` again, to keep the full rate in such a run. `peak` is the load of peak_rate.py.
-All shapes together take about 30 minutes.
+producer's linger of 5 ms. Each broker first runs the shape until its CPU and its delay are level. The brokers then take
+turns, and the table shows medians with the range in brackets. If clients and brokers together fill the machine, lower
+the rate. `heavy` is `wide` again, to keep the full rate in such a run. `peak` is the load of peak_rate.py, and
+`reconnecting` the same with new connections every 2 s. All shapes together take about 30 minutes.
 """
 
 from __future__ import annotations
@@ -59,18 +59,22 @@ SHAPES = {
     "heavy": Shape(10_000),
     "services": Shape(1500, topics=30, partitions=6, producers=1, groups=2, members=1),
     "peak": Shape(10_000),
+    "reconnecting": Shape(10_000),
     "secured": Shape(500, is_secured=True),
     "replicated": Shape(1000, topics=4, partitions=24, producers=1, members=2, nodes=3),
 }
+SEARCHES = ("peak", "reconnecting")
 ENGINES = UP_OPTIONS | {"os": ("-c", "log.flush.policy=os")}
 LIMITS = {
     "light, flush=os: broker cores": 0.7,
-    "light: broker cores": 1,
+    "light: broker cores": 0.8,
+    "secured: broker cores": 1,
     "wide: p50 ms": 1.5,
     "wide: p99 ms": 1,
     "services: p50 ms": 1,
     "replicated: p50 ms": 1,
     "peak: batches/s": 1,
+    "reconnecting: batches/s": 1,
 }
 JVM_WARM_S = 90
 """The least time under load for each node of a new Apache Kafka cluster."""
@@ -124,7 +128,7 @@ def main() -> None:
         for _, names in itertools.groupby(options.shapes, lambda name: (SHAPES[name].nodes, SHAPES[name].is_secured)):
             run_shapes(list(names), Path(scratch), applications, options, samples)
     print(render(samples, [Goal(name, name, LIMITS.get(name, 0), "batches/s" not in name) for name in samples]))
-    rates = ", ".join(f"{name} {SHAPES[name].rate}/s" for name in options.shapes if name != "peak")
+    rates = ", ".join(f"{name} {SHAPES[name].rate}/s" for name in options.shapes if name not in SEARCHES)
     print(f"\n{os.cpu_count()} cores, {options.rounds} rounds of {options.seconds:g} s; {rates}")
 
 
@@ -159,7 +163,7 @@ def run_shapes(names, scratch: Path, applications: Applications, options, sample
                 for engine in in_turn(loads, number):
                     os.sync()  # what one broker has left unflushed must not slow the next
                     note(samples, name, engine, clusters[engine].measure(loads[engine]))
-            for engine in loads if name != "peak" else ():
+            for engine in loads if name not in SEARCHES else ():
                 applications.ask("close", engine)
 
 
@@ -172,25 +176,37 @@ def prepare(name: str, engine: str, cluster: Cluster, applications: Applications
     )
     applications.ask("open", engine, cluster.properties, ",".join(topics), shape.producers, shape.groups, shape.members)
     applications.run(engine, 1000, 1)  # until the partitions are ready and the groups have formed
-    if name != "peak":
+    if name not in SEARCHES:
         return (partial(applications.run, engine, shape.rate, seconds),) * 2
     applications.ask("close", engine)
     frames, rates = peak_rate.frames_for(topics[0], shape.partitions), [shape.rate]
+    is_new = name == "reconnecting"
 
     def search() -> Figures:
-        rates.append(peak_rate.highest_rate(cluster.address, frames, rates[-1]))
+        rates.append(peak_rate.highest_rate(cluster.address, frames, rates[-1], is_new=is_new))
         return {"batches/s": rates[-1]}
 
-    return lambda: {"p99 ms": 1000 * peak_rate.p99_s(cluster.address, frames, shape.rate, seconds)}, search
+    def warming() -> Figures:
+        return {"p99 ms": 1000 * peak_rate.p99_s(cluster.address, frames, shape.rate, seconds, is_new=is_new)}
+
+    return warming, search
 
 
 def warm(title: str, measure: Callable[[], Figures], least_s: float) -> None:
-    """Repeat a load for at least this time, and until the broker's CPU no longer falls."""
-    until_s, cores = time.monotonic() + least_s, []
-    while time.monotonic() < until_s or len(cores) < 2 or cores[-1] < LEVEL_SHARE * cores[-2]:
-        figures = measure()
-        cores.append(figures["broker cores"])
-        say(f"warming {title}: {as_text(figures)}")
+    """Repeat a load for at least this time, and until the broker is level."""
+    until_s, runs = time.monotonic() + least_s, []
+    while time.monotonic() < until_s or not is_level(runs):
+        runs.append(measure())
+        say(f"warming {title}: {as_text(runs[-1])}")
+
+
+def is_level(runs: list[Figures]) -> bool:
+    """Return whether the last two runs had neither less CPU nor a shorter median delay than the best earlier run.
+    On a full machine the CPU is level at once, while the delay still falls."""
+    return len(runs) > 2 and all(
+        min(run[quantity] for run in runs[-2:]) >= LEVEL_SHARE * min(run[quantity] for run in runs[:-2])
+        for quantity in runs[0].keys() & {"broker cores", "p50 ms"}
+    )
 
 
 def note(samples: Samples, name: str, engine: str, figures: Figures) -> None:

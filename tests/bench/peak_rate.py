@@ -72,12 +72,13 @@ def frames_for(topic: str, partitions: int) -> list[bytes]:
     return [request_frame(0, VERSION, 1, "peak", request) for request in requests]
 
 
-def p99_s(address: str, frames: list[bytes], rate: float, seconds: float = TRIAL_S) -> float:
-    """Send a burst each millisecond, on the connections in turn, and return the p99 of the bursts' delays."""
+def p99_s(address: str, frames: list[bytes], rate: float, seconds: float = TRIAL_S, *, is_new: bool) -> float:
+    """Send a burst each millisecond, on the connections in turn, and return the p99 of the bursts' delays.
+    `is_new`: a connection's first request to each partition counts too."""
     with ExitStack() as stack:
         starts = (number * len(frames) // CONNECTIONS for number in range(CONNECTIONS))
         senders = [stack.enter_context(closing(Sender(address, frames[at:] + frames[:at]))) for at in starts]
-        for sender in senders:  # producers keep their connections, so a connection's first requests do not count
+        for sender in () if is_new else senders:
             sender.send(0, len(frames))
             while sender.due and select.select([sender.socket], (), ()):
                 sender.receive()
@@ -94,11 +95,11 @@ def p99_s(address: str, frames: list[bytes], rate: float, seconds: float = TRIAL
     return sorted(delays_s)[len(delays_s) * 99 // 100]
 
 
-def highest_rate(address: str, frames: list[bytes], guess: float) -> float:
+def highest_rate(address: str, frames: list[bytes], guess: float, *, is_new: bool) -> float:
     """Return the highest rate that keeps the limit, to within a tenth."""
     passed, failed, rate = 0.0, 0.0, guess
     while not (passed and failed and failed <= 1.1 * passed):
         assert rate > 10, "the broker misses the limit at any rate"
-        passed, failed = (rate, failed) if p99_s(address, frames, rate) < LIMIT_S else (passed, rate)
+        passed, failed = (rate, failed) if p99_s(address, frames, rate, is_new=is_new) < LIMIT_S else (passed, rate)
         rate = (passed * failed) ** 0.5 or passed * 1.4 or failed / 1.4
     return passed
