@@ -165,6 +165,25 @@ def test_a_node_that_hangs_in_a_punctual_cluster_is_replaced_in_four_seconds_eac
     cluster.run_script(script())
 
 
+@pytest.mark.parametrize("pause_s", [3.9, 6.0, 20.0])
+def test_hangs_in_quick_succession_cost_no_more_than_the_first(pause_s: float) -> None:
+    cluster = DefaultCluster()
+
+    def script() -> Script:
+        yield PUNCTUAL_S
+        for role in ("follower", "controller", "controller", "follower", "follower"):
+            yield from cluster.watch()
+            yield 4.0
+            hung = cluster.machines[chosen(cluster, role)]
+            hung.suspend()
+            yield 3.9
+            assert cluster.fenced == {hung.node_id}
+            yield pause_s - 3.9
+            hung.go_on()
+
+    cluster.run_script(script())
+
+
 def report_busy(cluster: WatchedCluster, busy: int) -> Script:
     """What the thread of `network/busy_notice.py` sends when the event loop is held up."""
     yield 1.5

@@ -2,7 +2,7 @@
 
 A long request, or a lack of CPU, stops heartbeats as a hang does. Other threads still run then, which they do not in a
 suspended process. The notice is no heartbeat: it gives the node its full session (`controller/punctuality.py`), so a
-loop that never returns is still fenced.
+loop that never returns is still fenced. A process that wakes from a suspension sends no notice.
 """
 
 from __future__ import annotations
@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from threading import Event, Thread
-from time import monotonic
+from time import monotonic, process_time
 from typing import Final
 
 from logctl.engine.broker.metadata.broker_lifecycle import BUSY_NOTICE_EPOCH
+from logctl.engine.controller.punctuality import LATE_MS
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.peers import PeerEndpoint, Peers
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
@@ -51,7 +52,7 @@ class BusyNotice:
 
     def _watch(self, ends: Event) -> None:
         reported_mark_s, pause_s = 0.0, _MARK_EVERY_S
-        while not ends.wait(pause_s):
+        while _sleep(ends, pause_s):
             marked_s = self._marked_s
             pause_s = marked_s + _MARK_EVERY_S + _HELD_UP_S - monotonic()
             if pause_s > 0:
@@ -82,3 +83,16 @@ class BusyNotice:
                 peers.ask(voter, "controller", notice, responses.append)
             loop.run_forever()
             peers.close()
+
+
+def _sleep(ends: Event, pause_s: float) -> bool:
+    """Sleep, and after a suspension give the event loop time to run again. Returns False once `ends` is set.
+
+    The thread also oversleeps while a long call holds the interpreter's lock, but the process uses CPU time then.
+    """
+    began_s, began_cpu_s = monotonic(), process_time()
+    ends.wait(pause_s)
+    has_overslept = monotonic() - began_s > pause_s + LATE_MS / 1000
+    if has_overslept and process_time() - began_cpu_s < pause_s:
+        ends.wait(_MARK_EVERY_S)
+    return not ends.is_set()

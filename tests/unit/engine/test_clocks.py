@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import closing
 from pathlib import Path
 from threading import Event
+from types import SimpleNamespace
 
 import pytest
 from support.fakes.live_server import LiveServer
@@ -56,3 +57,28 @@ def test_a_node_whose_event_loop_is_held_up_reports_that_to_the_voters(
         loop.run_forever()
         wait_until(lambda: not punctuality.holds(voter.room.now_ms), "the notice")
         ends.set()
+
+
+@pytest.mark.parametrize(
+    ("cpu_s", "loop_goes_on", "notices"),
+    [(0.3, True, 0), (5.0, True, 1), (0.3, False, 1)],
+    ids=["suspended", "in a long call", "held up after a suspension"],
+)
+def test_a_suspension_alone_causes_no_busy_notice(cpu_s, loop_goes_on, notices, monkeypatch):
+    times_s, waits, sent = {"monotonic": 1.0, "process_time": 0.0}, [], []
+    for name in times_s:
+        monkeypatch.setattr(busy_notice, name, lambda name=name: times_s[name])
+    notice = busy_notice.BusyNotice(SimpleNamespace(call_later=lambda *_: None), 2, list, None)
+    monkeypatch.setattr(notice, "_send", lambda: sent.append(True))
+
+    def wait(pause_s):
+        times_s["monotonic"] += pause_s if waits else 6.0
+        times_s["process_time"] = cpu_s
+        if waits and loop_goes_on:
+            notice._mark()
+        waits.append(pause_s)
+        return len(waits) > 3
+
+    notice._mark()
+    notice._watch(SimpleNamespace(wait=wait, is_set=lambda: len(waits) > 3))
+    assert len(sent) == notices

@@ -31,7 +31,7 @@ def handle(broker: Broker, request: Request[BrokerHeartbeatRequest], now_ms: int
     if registered is not None and registered.epoch == request.body.broker_epoch:
         broker.controller_tasks.heartbeat_arrived(request.body.broker_id, now_ms)
     elif request.body.broker_epoch == BUSY_NOTICE_EPOCH:
-        broker.controller_tasks.punctuality.note_late(now_ms)
+        broker.controller_tasks.punctuality.note_busy(now_ms)
     elections = broker.controller_tasks.log_elections
     return answer_decided(
         broker, request, lambda controller: elections.added_to(heartbeat(controller, request.body), controller)

@@ -84,8 +84,7 @@ class ControllerTasks:
     def tick(self, now_ms: int) -> None:
         """Do what is due."""
         metadata = self._metadata
-        if now_ms - self._ticked_ms > LATE_MS:
-            self.punctuality.note_late(now_ms)
+        self.punctuality.note_tick(now_ms - self._ticked_ms, now_ms)
         if not metadata.is_leader:
             self._epoch, self._ticked_ms = -1, now_ms
             if metadata.high_watermark:  # an earlier controller has heard the brokers

@@ -32,6 +32,7 @@ class LeaderWatch:
         elif (heard_ms := role.deadline_ms - raft.timing.fetch_timeout_ms) > self.heard_ms:
             if role.leader_id == self.leader_id and heard_ms - self.heard_ms > LATE_MS:
                 self._punctuality.note_late(now_ms)
+            self._punctuality.note_following(now_ms)
             self.leader_id, self.heard_ms = role.leader_id, heard_ms
             self._due_ms = heard_ms + HANG_MS if self._adapts else None
         elif self._due_ms is not None and now_ms >= self._due_ms:
