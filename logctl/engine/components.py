@@ -58,7 +58,7 @@ from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.log.log import Log
 from logctl.engine.quorum.raft import Timing
 from logctl.engine.quorum.voters import VoterEndpoint
-from logctl.engine.storage.meta_properties import Identity
+from logctl.engine.storage.meta_properties import JOINS, Identity
 from logctl.tier.names import URL_SETTING
 from logctl.wire.errors import WireError
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest, Feature
@@ -162,7 +162,8 @@ class NodeComponents:
         check_cluster_member(settings)
 
     def _open_metadata(self, disk: Disk, path: str, directory_id: bytes) -> MetadataLog:
-        settings = self.settings
+        settings, must_join = self.settings, disk.exists(f"{path}/{JOINS}")
+        voters = tuple(sorted(voter.node_id for voter in settings.voters))
         return MetadataLog(
             disk,
             path,
@@ -174,9 +175,9 @@ class NodeComponents:
             mark_dirty=self._mark_dirty,
             check_truncation=self._check_metadata_truncation,
             clean=self.directories[0].clean,
-            voters=tuple(sorted(voter.node_id for voter in settings.voters)),
+            voters=() if must_join and voters == (settings.node_id,) else voters,
             directory_id=directory_id,
-            joins=settings.joins,
+            joins=must_join or settings.joins,
             jitter=self._jitter,
             timing=Timing(
                 settings.integer("controller.quorum.election.timeout.ms"),

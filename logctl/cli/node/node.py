@@ -248,7 +248,9 @@ def format_(
             help="Initial user of a new cluster; SECRET is the password's source: env:VAR, file:PATH or 'prompt:'.",
         ),
     ] = None,
-    joining: Annotated[bool, typer.Option("--no-initial-controllers", hidden=True)] = False,
+    joining: Annotated[
+        bool, typer.Option("--no-initial-controllers", help="Join an existing quorum, and never start a new quorum.")
+    ] = False,
 ) -> None:
     """Format the log directories of a node. Directories already formatted for this cluster and node are kept.
 
@@ -270,7 +272,8 @@ def format_(
     if sum((standalone, first is not None, joining)) > 1:
         raise UsageError("--standalone, --initial-controllers and --no-initial-controllers exclude each other")
     if not _is_apache(flags):
-        _format_bundled(config, data, flags, cluster_id, "standalone" if standalone else first or "", users)
+        voters = "standalone" if standalone else "joining" if joining else first or ""
+        _format_bundled(config, data, flags, cluster_id, voters, users)
     elif data is None:
         _format_apache_config(str(config), flags, cluster_id, _quorum_options(standalone, first, joining), users)
     elif standalone or first is not None or users:

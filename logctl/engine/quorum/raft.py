@@ -133,6 +133,7 @@ class RaftNode:
         self.directory_id = directory_id
         self.voter_set = voters
         self.log = log
+        self.may_begin_log = True
         self.timing = timing or Timing()
         self.epoch = state.epoch
         self.high_watermark: int | None = None
@@ -383,6 +384,8 @@ class RaftNode:
         self._evaluate(role, now_ms)
 
     def _win_pre_vote(self, role: ProspectiveState, now_ms: int) -> None:
+        if not (self.log.end_offset or self.may_begin_log):
+            return
         if self._first_election is None or len(role.granted) == len(self.voters):
             self._begin_election(now_ms)
         elif self._first_election.has_waited(now_ms) and self._may_support(self._vote(pre_vote=True)):

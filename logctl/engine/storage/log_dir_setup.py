@@ -27,6 +27,7 @@ from logctl.tier.names import PLUGIN_FEATURE_LEVELS
 from logctl.wire.primitives import uuid_text
 
 STANDALONE: Final = "standalone"
+JOINING: Final = "joining"
 
 
 class LogDirSetup:
@@ -89,8 +90,8 @@ class LogDirSetup:
         """Format the directories for this node, in the given cluster or in a new one; returns a sentence about each.
 
         `controllers`: the first voters for the metadata log: STANDALONE for this node, a text like
-        ID@HOST:PORT:DIRECTORY,... for those, empty for none. `first_records`: more records of the
-        metadata of a new cluster. Raises UsageError.
+        ID@HOST:PORT:DIRECTORY,... for those, JOINING for those of an existing quorum, empty for none.
+        `first_records`: more records of the metadata of a new cluster. Raises UsageError.
         """
         voters = self._first_voters(controllers, new_uuid)
         before = [read_identity(self._disk, path) for path in self.paths]
@@ -107,6 +108,7 @@ class LogDirSetup:
             features={**DEFAULT_FEATURES, **lowered},
             voters=voters,
             first_records=first_records,
+            joins=controllers == JOINING,
         )
         owner = f"node {self._node_id} of cluster {cluster_id}"
         return [
@@ -115,7 +117,7 @@ class LogDirSetup:
         ]
 
     def _first_voters(self, controllers: str, new_uuid: Callable[[], bytes]) -> VoterSet | None:
-        if not controllers:
+        if controllers in ("", JOINING):
             return None
         if self._settings.voters:
             raise UsageError(

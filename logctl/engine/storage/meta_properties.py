@@ -8,6 +8,8 @@ node starts only on directories with the expected ids; all others are left uncha
 
 Where the metadata log names the voters (kraft.version 1), the directory of a first voter begins with a snapshot at
 offset 0 that does so, as `kafka-storage format --standalone` and `--initial-controllers` write it.
+
+A directory that is to join an existing quorum has the empty file `.logctl-joins`. Its node never begins a metadata log.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from logctl.wire.primitives import uuid_from_text, uuid_text
 
 META_PROPERTIES: Final = "meta.properties"
 LOCK: Final = ".lock"
+JOINS: Final = ".logctl-joins"
 DEFAULT_FEATURES: Final[Mapping[str, int]] = {
     "metadata.version": NEWEST_METADATA_LEVEL,
     "eligible.leader.replicas.version": 1,
@@ -114,9 +117,11 @@ def format_directories(
     features: Mapping[str, int] = DEFAULT_FEATURES,
     voters: VoterSet | None = None,
     first_records: Sequence[Any] = (),
+    joins: bool = False,
 ) -> list[Identity]:
     """Format log directories; the first one also gets the cluster's first records: its features, and `first_records`.
     `voters`: the first voters for the metadata log, this node among them; its directory is the first one.
+    `joins`: the node is to join an existing quorum.
 
     A directory that already belongs to this node is left as it is. Raises UsageError, before anything is written, when
     one belongs to another node or cluster or holds other files, and DiskFault.
@@ -133,9 +138,19 @@ def format_directories(
             first = voters.get(node_id) if voters is not None and number == 0 else None
             identity = Identity(cluster_id, node_id, first.directory_id if first else fresh_id(new_uuid))
             bootstrap = encode_bootstrap(features, now_ms, first_records) if number == 0 else None
+            disk.mkdirs(path)
+            mark_joining(disk, path, joins=joins and number == 0)
             _format(disk, path, identity, bootstrap, now_ms, voters if first else None)
         made.append(identity)
     return made
+
+
+def mark_joining(disk: Disk, path: str, *, joins: bool) -> None:
+    """Store whether the node must get its metadata log from an existing quorum. Raises DiskFault."""
+    if joins:
+        disk.write_file(f"{path}/{JOINS}", b"")
+    elif disk.exists(f"{path}/{JOINS}"):
+        disk.remove(f"{path}/{JOINS}")
 
 
 def _format(
@@ -146,7 +161,6 @@ def _format(
     now_ms: int,
     voters: VoterSet | None,
 ) -> None:
-    disk.mkdirs(path)
     if voters is not None:
         disk.mkdirs(f"{path}/{DIRECTORY}")
         disk.write_file(f"{path}/{DIRECTORY}/{OffsetAndEpoch(0, 0).file_name}", encode_first_voters(voters, now_ms))
@@ -200,7 +214,8 @@ _MARKERS: Final = frozenset({".gitkeep", ".gitignore", ".keep", ".DS_Store"})
 
 
 def _refuse_strange_files(disk: Disk, path: str) -> None:
-    strange = [name for name in _listing(disk, path) if name not in {*_HARMLESS, *_MARKERS, RESERVE_FILE}]
+    allowed = {*_HARMLESS, *_MARKERS, RESERVE_FILE, JOINS, f"{JOINS}.tmp"}
+    strange = [name for name in _listing(disk, path) if name not in allowed]
     first = {OffsetAndEpoch(0, 0).file_name, f"{OffsetAndEpoch(0, 0).file_name}.tmp"}
     strange += [f"{DIRECTORY}/{name}" for name in _listing(disk, f"{path}/{DIRECTORY}") if name not in first]
     if strange:

@@ -155,6 +155,7 @@ class MetadataLog:
         state = read_election_state(disk, self._path, stored.log, stored.voters.voters, stored.notes)
         self._view = MetadataLogView(stored.log, stored.snapshot.epoch if stored.snapshot else 0)
         self.raft = RaftNode(node_id, stored.voters.voters, self._view, state, jitter, timing, directory_id)
+        self.raft.may_begin_log = not joins or stored.voters.are_in_the_log
         self.log = stored.log
         self.image = stored.image if self.raft.is_alone else stored.base
         self.rules = rules

@@ -462,9 +462,9 @@ class QuorumChannel:
         if asked is None:
             return wire.begin_response(code)
         code = self._voter_error(body.voter_id, asked.voter_directory_id) or self._epoch_error(asked.leader_epoch)
+        if body.leader_endpoints and asked.leader_epoch >= self._metadata.epoch:  # a reformatted voter needs it too
+            self.addresses.learn(asked.leader_id, body.leader_endpoints[0].host, body.leader_endpoints[0].port)
         if not code:
-            if body.leader_endpoints:
-                self.addresses.learn(asked.leader_id, body.leader_endpoints[0].host, body.leader_endpoints[0].port)
             self._converse(asked.leader_id, BeginEpoch(asked.leader_epoch))
         return wire.begin_response(code, self._leading, self._leader_at)
 
