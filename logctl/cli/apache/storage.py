@@ -61,7 +61,7 @@ def _format(given: GivenOptions) -> int:
             "format the others."
         )
     voters = "standalone" if "standalone" in given else given.text("initial-controllers") or ""
-    for message in formatting.run(voters, given.texts("add-scram")):
+    for message in formatting.run(voters, given.texts("add-scram"), joins="no-initial-controllers" in given):
         print(message, file=sys.stderr)
     kind = "dynamic metadata voter directory" if voters else "metadata directory"
     for directory in directories:

@@ -8,6 +8,7 @@ from pathlib import Path
 from logctl.engine.config.config_file import read_config
 from logctl.engine.config.settings import Settings
 from logctl.engine.node import format_node
+from logctl.engine.storage.log_dir_setup import JOINING
 from logctl.local.bundled.scram_arguments import parse_credential
 from logctl.local.container import volumes
 from logctl.local.container.settings import (
@@ -36,10 +37,15 @@ class ScriptFormat:
         self._is_scripts_file = is_scripts_file(Path(config), texts, Path(variables.get(ROOT_VARIABLE) or "/"))
         self.directories = [path.strip() for path in texts.get("log.dirs", texts.get("log.dir", "")).split(",")]
 
-    def run(self, voters: str, scram_arguments: Sequence[str]) -> list[str]:
-        """Format the log directories; returns what was done. Raises LogctlError."""
+    def run(self, voters: str, scram_arguments: Sequence[str], *, joins: bool = False) -> list[str]:
+        """Format the log directories; returns what was done. Raises LogctlError.
+
+        `joins`: --no-initial-controllers, with which Apache Kafka also formats a new cluster of fixed voters.
+        """
         credentials = [parse_credential(text) for text in scram_arguments]
         messages = self._format_for_variables(voters, credentials) if self._is_scripts_file else []
+        if joins and not Settings.of(self._entries).voters:
+            voters = JOINING
         return messages + format_node(self._entries, self.cluster_id, voters, credentials=credentials)
 
     def _format_for_variables(self, voters: str, credentials: Sequence[UserScramCredentialRecord]) -> list[str]:
