@@ -15,7 +15,8 @@ two. The first rule that applies decides:
     3  One log is complete: that log leads, or a log that extends it. A newer epoch alone does not suffice, because a
        replica outside the holders can have uncommitted records of a newer epoch.
     4  All holders have reported, and may have lost unflushed records: the longest log leads.
-    5  The topic allows unclean elections: the longest log leads.
+    5  The topic allows unclean elections, or all replicas have reported after a recovery of the quorum, at which the
+       operator has accepted the loss of the other disks: the longest log leads.
 
 Otherwise the partition waits for more reports, or for the operator. Rules 3 and 4 need a second undamaged replica if
 the partition has three or more replicas and cannot commit with one. A damaged node does not count, because as a voter
@@ -31,6 +32,7 @@ from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.controller.image import PartitionRegistration, TopicImage
 from logctl.engine.controller.leader_election import with_leader
 from logctl.engine.controller.partition_change_builder import change_record
+from logctl.wire.generations import is_recovery_epoch
 from logctl.wire.log_ends import LogCondition, extends, lacks_committed, longest
 
 if TYPE_CHECKING:
@@ -93,7 +95,10 @@ def _choose(
         if partition.holders and partition.holders <= unflushed:
             leader = longest(candidates)
             return _Winner(leader, is_unclean=leader not in partition.isr)
-    return _Winner(longest(candidates), is_unclean=True) if rules.allows_unclean_election(topic) else None
+    is_recovered = is_recovery_epoch(partition.leader_epoch) and len(logs) == len(partition.replicas)
+    if rules.allows_unclean_election(topic) or (is_recovered and longest(logs) in candidates):
+        return _Winner(longest(candidates), is_unclean=True)
+    return None
 
 
 def _has_enough_reports(rules: ElectionRules, topic: TopicImage, partition: PartitionRegistration, logs: Logs) -> bool:

@@ -22,6 +22,10 @@ class VoterEndpoint(NamedTuple):
     host: str
     port: int
 
+    @property
+    def address(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
 
 class VoterNode(NamedTuple):
     """`lowest` and `highest`: the levels of kraft.version it supports."""

@@ -30,6 +30,17 @@ STANDALONE: Final = "standalone"
 JOINING: Final = "joining"
 
 
+def voter_endpoints(settings: Settings) -> tuple[VoterEndpoint, ...]:
+    """Return the addresses that the metadata log stores for this node as a voter. Raises UsageError."""
+    at = [VoterEndpoint(one.name, one.host or gethostname(), one.port) for one in settings.advertised_controllers]
+    if not at:
+        raise UsageError(
+            "this node would be a quorum voter, but has no controller listener that other nodes can reach",
+            "set controller.listener.names=CONTROLLER, and add CONTROLLER://HOST:PORT to listeners",
+        )
+    return tuple(at)
+
+
 class LogDirSetup:
     """`paths`: every directory once, that of the metadata log first. `log_event(kind, message)` writes to the node's
     log."""
@@ -124,17 +135,9 @@ class LogDirSetup:
                 "initial controllers cannot be specified: the voters are fixed by controller.quorum.voters",
                 "remove controller.quorum.voters, or format without --standalone and --initial-controllers",
             )
-        at = [
-            VoterEndpoint(one.name, one.host or gethostname(), one.port)
-            for one in self._settings.advertised_controllers
-        ]
-        if not at:
-            raise UsageError(
-                "this node would be a quorum voter, but has no controller listener that other nodes can reach",
-                "set controller.listener.names=CONTROLLER, and add CONTROLLER://HOST:PORT to listeners",
-            )
+        at = voter_endpoints(self._settings)
         if controllers == STANDALONE:
-            return VoterSet((VoterNode(self._node_id, fresh_id(new_uuid), tuple(at)),))
+            return VoterSet((VoterNode(self._node_id, fresh_id(new_uuid), at),))
         voters = parse_controllers(controllers, at[0].name)
         if self._node_id not in voters:
             raise UsageError(

@@ -150,8 +150,8 @@ class BrokerLifecycle:
         """This node cannot follow the metadata log any more, so other nodes take over."""
         if self.stage is not Stage.GONE:
             self.stage = Stage.GONE
-            if self._metadata.incomprehensible:
-                self._on_fatal(self._metadata.incomprehensible)
+            if self._metadata.fatal_reason:
+                self._on_fatal(self._metadata.fatal_reason)
 
     def _ask(self, request: Message, done: Callable[[Any], None]) -> None:
         self._in_flight = True

@@ -132,16 +132,23 @@ def _check_end(disk: Disk, log_dir: str, replay: _Replay) -> None:
         )
 
 
+def peek_log(disk: Disk, path: str) -> tuple[Image, OffsetAndEpoch, VoterSet]:
+    """Return the image, the end and the stored voters of the metadata log in this folder, with no file changed. Raises
+    OperationFailed and DiskFault."""
+    voters, start = VoterHistory(), OffsetAndEpoch(0, 0)
+    if not disk.exists(path):
+        return Image(), start, voters.voters
+    snapshot, image, _ = _readable_snapshot(disk, path, voters)
+    start = snapshot or start
+    replay = _Replay(disk, path, start.end_offset, image, voters)
+    replay.run()
+    return replay.image, OffsetAndEpoch(replay.end, max(start.epoch, replay.last_epoch)), voters.voters
+
+
 def peek_image(disk: Disk, log_dir: str) -> Image:
     """The image of a directory, with no file changed; that of its first records before the first start. Raises
     OperationFailed and DiskFault."""
-    path, image = f"{log_dir}/{DIRECTORY}", Image()
-    if disk.exists(path):
-        voters = VoterHistory()
-        snapshot, image, _ = _readable_snapshot(disk, path, voters)
-        replay = _Replay(disk, path, snapshot.end_offset if snapshot else 0, image, voters)
-        replay.run()
-        image = replay.image
+    image, _, _ = peek_log(disk, f"{log_dir}/{DIRECTORY}")
     if image.metadata_version:
         return image
     draft = Draft()
@@ -297,7 +304,7 @@ class _Replay:
         self.image = image
         self.voters = voters
         self.start = self.end = start
-        self.bytes = 0
+        self.bytes = self.last_epoch = 0
         self.damage = ""
         self._disk = disk
         self._path = path
@@ -326,6 +333,7 @@ class _Replay:
             if header[0] + header[6] >= self.start:
                 pending.append((position, header[1] + 12))
         for batch in self._read(path, pending):
+            self.last_epoch = batch.header.leader_epoch
             if batch.controls:
                 check_controls(batch.controls, path)
                 note_batch(self.voters, batch)
@@ -355,13 +363,12 @@ class _Replay:
                 start = place + 1
 
 
-def read_election_state(disk: Disk, path: str, log: Log, voters: VoterSet, notes: list[str]) -> ElectionState:
+def read_election_state(disk: Disk, path: str, last_epoch: int, voters: VoterSet, notes: list[str]) -> ElectionState:
     """The election state; where it is missing or damaged, the epoch of the log says as much with a single voter.
 
     With more voters a forgotten vote could be given twice, so a damaged file stops the start. Raises OperationFailed.
     """
     file = f"{path}/{STATE_FILE}"
-    last_epoch = max(log.leader_epoch, 0)
     if not disk.exists(file):
         disk.sync_dir(path.rpartition("/")[0])  # a vote is lost with the folder that it is written into
         return ElectionState(last_epoch)

@@ -56,6 +56,7 @@ from logctl.engine.broker.metadata.log_replication import (
     MetadataLogView,
     answer,
 )
+from logctl.engine.broker.metadata.quorum_advice import superseded_reason
 from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotKeeper
 from logctl.engine.broker.metadata.snapshots import (
     OffsetAndEpoch,
@@ -152,16 +153,18 @@ class MetadataLog:
         stored = load(disk, log_dir, options.segment_bytes, now_ms=clock(), clean=clean, files=files)
         stored.voters.fixed = VoterSet.of_ids(voters or (() if joins else (node_id,)))
         self._path = f"{log_dir}/{DIRECTORY}"
-        state = read_election_state(disk, self._path, stored.log, stored.voters.voters, stored.notes)
         self._view = MetadataLogView(stored.log, stored.snapshot.epoch if stored.snapshot else 0)
+        state = read_election_state(disk, self._path, self._view.last_epoch, stored.voters.voters, stored.notes)
         self.raft = RaftNode(node_id, stored.voters.voters, self._view, state, jitter, timing, directory_id)
         self.raft.may_begin_log = not joins or stored.voters.are_in_the_log
+        if reason := superseded_reason(self.raft, state.leader_id):
+            raise OperationFailed(reason)
         self.log = stored.log
         self.image = stored.image if self.raft.is_alone else stored.base
         self.rules = rules
         self.listeners: list[Listener] = []
-        self.incomprehensible = ""
-        """What in the log is for a newer version, as sentences."""
+        self.fatal_reason = ""
+        """Why the node must stop: its log is for a newer version, or a recovery has superseded the log."""
         self.outbox: list[Envelope] = []
         self.stored_image = stored.image
         """The image of the whole log at the start, committed or not."""
@@ -187,9 +190,9 @@ class MetadataLog:
 
     @property
     def has_failed(self) -> bool:
-        """The disk refused something that must be there, or the log holds what this version does not know: among others
+        """The disk refused something that must be there, or there is a `fatal_reason`: among others
         this node is as good as gone until it is started anew. It neither votes nor leads nor follows."""
-        return bool(self.incomprehensible) or (self.log.failed is not None and not self.raft.is_alone)
+        return bool(self.fatal_reason) or (self.log.failed is not None and not self.raft.is_alone)
 
     @property
     def is_leader(self) -> bool:
@@ -454,6 +457,9 @@ class MetadataLog:
         self._commit_postponed()
         if ready.state is not None:
             self._disk.write_file(f"{self._path}/{STATE_FILE}", self._encoded(ready.state))
+            if reason := superseded_reason(self.raft, ready.state.leader_id):
+                self._stop_for(reason)
+                return
         self.notes += [message[0].upper() + message[1:] for message in ready.log_lines]
         if ready.leader_change is not None:
             self._take_office(ready.leader_change)
@@ -565,7 +571,10 @@ class MetadataLog:
             for record in records:
                 check_known(record, self._path)
         except OperationFailed as problem:
-            self.incomprehensible = f"{problem.message}. {problem.hint}"
-            self.outbox.clear()
-            self._give_up(WireError(errors.NOT_CONTROLLER, problem.message))
-        return not self.incomprehensible
+            self._stop_for(f"{problem.message}. {problem.hint}")
+        return not self.fatal_reason
+
+    def _stop_for(self, reason: str) -> None:
+        self.fatal_reason = reason
+        self.outbox.clear()
+        self._give_up(WireError(errors.NOT_CONTROLLER, reason))

@@ -42,12 +42,12 @@ from logctl.engine.broker.metadata.log_replication import (
     has_other_origin,
 )
 from logctl.engine.broker.metadata.node_addresses import Addresses
+from logctl.engine.broker.metadata.quorum_advice import RECOVERY_ADVICE, LeaderlessAdvice
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, SnapshotReading
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.quorum.messages import NO_NODE, BeginEpoch, BeginEpochAnswer, EndEpoch, Envelope, Vote, VoteAnswer
 from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterEndpoint
 from logctl.wire import errors
-from logctl.wire.primitives import uuid_text
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
@@ -151,6 +151,7 @@ class QuorumChannel:
         self._complained = ""
         self._lost_since_ms = 0
         self._on_fatal = on_fatal
+        self._advice = LeaderlessAdvice(metadata, self.addresses, log_event)
 
     # ---- going out ----
 
@@ -163,6 +164,7 @@ class QuorumChannel:
         for note in metadata.notes:
             self._log_event("metadata", note)
         metadata.notes.clear()
+        self._advice.tick(now_ms)
         self._abandon_former_leader()
         self._answer_waiting(now_ms)
         self._ask_for_more(now_ms)
@@ -260,6 +262,9 @@ class QuorumChannel:
 
     def _note_refusal(self, node_id: int, code: int) -> None:
         """Log once that a node does not belong to this quorum."""
+        if code == errors.INVALID_VOTER_KEY and not self._metadata.is_leader:
+            self._advice.reformatted.add(node_id)
+            return
         who = f"node {node_id}"
         if node_id < NO_NODE and (at := self.addresses.find(node_id)) is not None:
             who = f"the node at {at.host}:{at.port}"
@@ -338,6 +343,8 @@ class QuorumChannel:
             self._metadata.leader_reported(reply.leader_id, reply.epoch)
             if self._metadata.leader_id != NO_NODE:
                 self._ask_from_ms = min(self._ask_from_ms, self._clock() + _RETRY_MS)
+        elif reply.snapshot is not None and reply.snapshot.end_offset < self._metadata.applied_offset:
+            self._refuse_quorum("the leader's snapshot ends below this node's committed offset")
         elif reply.snapshot is not None:
             self._asked = asked
             self._snapshot = _Download(reply.snapshot, asked)
@@ -367,14 +374,9 @@ class QuorumChannel:
 
     def _refuse_quorum(self, reason: str) -> None:
         self._stopped = True
-        directories = "".join(
-            f" Controller {voter.node_id} had directory.id={uuid_text(voter.directory_id)} before."
-            for voter in self._metadata.raft.voter_set
-            if voter.directory_id != ANY_DIRECTORY
-        )
         self._on_fatal(
-            f"The controller quorum lacks this node's history ({_LOST_METADATA}): {reason}.{directories} This node "
-            f"keeps its partitions and {self._metadata.log.path}, from which the cluster can be recovered"
+            f"The controller quorum lacks this node's history ({_LOST_METADATA}): {reason}. This node "
+            f"keeps its partitions and {self._metadata.log.path}. To continue with either history, {RECOVERY_ADVICE}"
         )
 
     def _take(self, leader: int, reply: MetadataFetchResponse) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.engine.controller.leader_election import RECOVERING
 from logctl.engine.log.strays import Truncation, stray_path
 from logctl.wire.errors import KAFKA_STORAGE_ERROR, WireError
+from logctl.wire.generations import was_recovered_between
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
@@ -51,7 +52,8 @@ class DivergedLogs:
         end_offset, first_offset = log.written_end, max(offset, log.local_start_offset)
         epoch = log.epoch_at(first_offset)
         was_unclean = self._unclean_epochs.get((replica.topic_id, replica.partition), -1) > epoch
-        is_loss = first_offset < replica.high_watermark or was_unclean
+        was_recovered = was_recovered_between(epoch, replica.leader_epoch)
+        is_loss = first_offset < replica.high_watermark or was_unclean or was_recovered
         message = (
             f"{log.name} is truncated from offset {end_offset} to {offset}, where the log of leader "
             f"{replica.leader_id} diverges"
