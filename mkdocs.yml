@@ -54,6 +54,7 @@ nav:
           - guides/security.md
           - guides/monitoring.md
           - guides/power-cut.md
+          - guides/quorum-recovery.md
           - guides/upgrading.md
           - guides/apache-kafka.md
           - guides/accidents.md

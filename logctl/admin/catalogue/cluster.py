@@ -503,3 +503,32 @@ def quorum_remove(
     from logctl.admin.remote.node_requests import VoterChange
 
     return VoterChange(RemoveVoter(node, directory_id))
+
+
+@change(actions="metadata-log.recover", risk=Risk.DESTRUCTIVE, example={"config": "server.properties", "survivor": 1})
+def quorum_recover(
+    *,
+    config: Annotated[str | None, Argument("Settings file of the stopped node on this machine.", "FILE")] = None,
+    data: Annotated[str | None, Argument("Data folder of the stopped nodes, as given to `logctl up`.", "DIR")] = None,
+    survivor: Annotated[
+        int | None, Argument("Id of the node whose metadata continues. Default with --data: the longest log.", "NODE")
+    ] = None,
+    metadata_log: Annotated[
+        str | None, Argument("Give the survivor this copy of another node's folder __cluster_metadata-0.", "DIR")
+    ] = None,
+    port: Annotated[
+        int | None, Argument("With --data: give the nodes new ports, for clients from this port on.", "PORT")
+    ] = None,
+) -> Unresolved:
+    """Recover the quorum from stopped nodes, after most voters were lost or moved.
+
+    Metadata changes that the survivor lacks are lost. With --config, run the command on every machine with the same
+    --survivor; without that option, the command only says where the node's log ends.
+
+    Details:
+    Refused while the node runs or the old controllers accept connections. Each old metadata log is kept as
+    metadata-before-recovery-N.tar in its log directory. After an interruption, repeat the command.
+    """
+    from logctl.admin.nodes.quorum_recovery import RecoverQuorum
+
+    return RecoverQuorum(config, data, survivor, metadata_log, port)

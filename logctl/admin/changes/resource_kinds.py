@@ -107,6 +107,7 @@ _KAFKA: Final = {
     "restart": "logctl.admin.nodes.kinds",
     "engine": "logctl.admin.nodes.kinds",
     "security": "logctl.admin.nodes.securing",
+    "metadata-log": "logctl.admin.nodes.quorum_recovery",
     "process": "logctl.admin.nodes.start",
     "quorum": "logctl.admin.nodes.voters",
     "service": "logctl.admin.remote.kinds",

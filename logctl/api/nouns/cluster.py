@@ -194,3 +194,25 @@ class ClusterCommands(Commands):
             directory_id: The controller's directory id; needed if two quorum members share a node id.
         """
         return self._change("cluster quorum-remove", locals())
+
+    def quorum_recover(
+        self,
+        *,
+        config: File | None = None,
+        data: File | None = None,
+        survivor: int | None = None,
+        metadata_log: File | None = None,
+        port: int | None = None,
+    ) -> Plan:
+        """Recover the quorum from stopped nodes, after most voters were lost or moved.
+
+        Returns the plan of `logctl cluster quorum-recover`; its `apply()` makes the change.
+
+        Args:
+            config: Settings file of the stopped node on this machine.
+            data: Data folder of the stopped nodes, as given to `logctl up`.
+            survivor: Id of the node whose metadata continues. Default with --data: the longest log.
+            metadata_log: Give the survivor this copy of another node's folder __cluster_metadata-0.
+            port: With --data: give the nodes new ports, for clients from this port on.
+        """
+        return self._change("cluster quorum-recover", locals())

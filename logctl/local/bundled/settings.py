@@ -86,6 +86,14 @@ def at_port(layout: ClusterLayout, first: int) -> ClusterLayout:
     return layout._replace(members=tuple(moved))
 
 
+def with_new_ports(layout: ClusterLayout, first: int) -> ClusterLayout:
+    """Return `at_port` with new ports for other nodes too, which a recovery must store. Raises UsageError."""
+    members = at_port(layout, first).members
+    choose = distinct_ports(member.port for member in members)
+    moved = (member._replace(inner_port=_inner_port(member.port, choose) if first else choose(0)) for member in members)
+    return layout._replace(members=tuple(moved))
+
+
 def with_free_ports(layout: ClusterLayout, running: Collection[int]) -> ClusterLayout:
     """The layout with ports on which the stopped nodes can listen. When the port for other nodes is taken, a node gets
     another one, and reports it once a leader is elected; so most voters must keep theirs. Raises UsageError."""
@@ -99,7 +107,9 @@ def with_free_ports(layout: ClusterLayout, running: Collection[int]) -> ClusterL
     moved = [before.inner_port for before, after in voters if before.inner_port != after.inner_port]
     if moved and 2 * len(moved) >= len(voters):
         refuse_taken(
-            moved[0], f"stop the program that uses port {moved[0]}: the nodes connect to each other on that port"
+            moved[0],
+            f"stop the program that uses port {moved[0]}: the nodes connect to each other on that port. To move the "
+            "nodes, as for a copy beside its original, run `logctl cluster quorum-recover --data DIR --port PORT`",
         )
     return layout._replace(members=tuple(members))
 

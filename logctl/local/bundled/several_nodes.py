@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.common.errors import UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
+from logctl.engine.broker.metadata.loader import DIRECTORY, peek_log
+from logctl.engine.log.disk import RealDisk
 from logctl.engine.node import format_node
+from logctl.engine.quorum.majority import majority
+from logctl.engine.quorum.voters import VoterSet
 from logctl.local import local_nodes
 from logctl.local.bundled import growth
 from logctl.local.bundled.settings import (
@@ -74,6 +80,10 @@ def _plan_beside(
         reporter.note("restarting node 1 so that other nodes can reach it; all nodes will run in the background")
         local_nodes.stop_together([single], flags.timeout_s, reporter.note)
     growth.keep_settings_of_first(folder)
+    reporter.note(
+        "existing topics, also internal topics such as __consumer_offsets, keep their single replica on node 1; "
+        f"add replicas with `logctl topic alter TOPIC --replication-factor {min(len(layout.members), _VOTERS)}`"
+    )
     return _plan(folder, layout, [], chosen, flags.detach or single.is_running, reporter)
 
 
@@ -101,6 +111,8 @@ def _plan(
     ports = {member.node_id: member.port for member in members}
     refuse_taken_metrics_ports(layout, list(ports), chosen)
     emptied = _emptied_voters(folder, members)
+    if emptied:
+        _refuse_lost_majority(folder, layout)
     make_folder(folder)
     save_layout(folder, layout)
 
@@ -129,6 +141,24 @@ def _emptied_voters(folder: Path, members: Sequence[LayoutMember]) -> list[int]:
     voters = [member.node_id for member in stored.members if member.votes and member.joined]
     formatted = [member.node_id for member in members if member.node_id in voters and not member.directory_id]
     return [node_id for node_id in formatted if identity_of(local_nodes.log_dir_of(folder, node_id)) is None]
+
+
+def _refuse_lost_majority(folder: Path, layout: ClusterLayout) -> None:
+    """Raise OperationFailed if the voters that have kept their log directories cannot elect a leader."""
+    emptied = _emptied_voters(folder, layout.members)
+    voters, newest = VoterSet(), (0, 0)
+    for node in local_nodes.nodes_in(folder):
+        with suppress(LogctlError):  # the node's start reports a damaged log
+            _, end, stored = peek_log(RealDisk(), f"{node.log_dir}/{DIRECTORY}")
+            if (end.epoch, end.end_offset) > newest:
+                voters, newest = stored, (end.epoch, end.end_offset)
+    lost = [str(node_id) for node_id in emptied if node_id in voters]
+    if lost and len(voters) - len(lost) < majority(len(voters)):
+        raise OperationFailed(
+            f"the quorum has no majority, because these voters have lost their log directories: {', '.join(lost)}",
+            "restore the directories, or stop all nodes and run "
+            f"`logctl cluster quorum-recover --data {shlex.quote(str(folder))}`",
+        )
 
 
 def start_of(folder: Path, layout: ClusterLayout, member: LayoutMember, chosen: StartChoice) -> NodeStart:

@@ -153,7 +153,7 @@ def test_records_of_a_newer_version_are_not_followed() -> None:
     room.pass_time(10_000)
     stopped = [node for node in room.nodes.values() if node.has_failed]
     assert len(stopped) >= 2, "nodes that know the record as committed stop, so none leads"
-    assert all("of type 99, which logctl does not support" in node.incomprehensible for node in stopped)
+    assert all("of type 99, which logctl does not support" in node.fatal_reason for node in stopped)
     assert all(node.image == before for node in room.nodes.values())
     assert room.leader is None
 
