@@ -107,6 +107,7 @@ class Load:
         self.acknowledged_s: list[float] = []
         self.values: list[int] = []
         self.errors: list[str] = []
+        self._bootstrap = bootstrap
         settings = {"enable.idempotence": True, "linger.ms": 0, "reconnect.backoff.max.ms": 100}
         self._producer = Producer({"bootstrap.servers": bootstrap, **settings})
         self._resting = Event()
@@ -144,6 +145,23 @@ class Load:
         self._thread.join()
         self._producer.flush(60)
 
+    def judge(self) -> tuple[int, int]:
+        """(lost, duplicated) of what was acknowledged."""
+        self.rest()
+        settings = {"bootstrap.servers": self._bootstrap, "group.id": "judge", "enable.auto.commit": False}
+        consumer = Consumer({**settings, "isolation.level": "read_uncommitted"})
+        _, end = consumer.get_watermark_offsets(TopicPartition(TOPIC, 0), timeout=30)
+        consumer.assign([TopicPartition(TOPIC, 0, OFFSET_BEGINNING)])
+        seen: Counter[int] = Counter()
+        position = 0
+        while position < end:
+            for one in consumer.consume(5000, 1.0):
+                assert one.error() is None, one.error()
+                seen[int(one.value())] += 1
+                position = one.offset() + 1
+        consumer.close()
+        return sum(seen[value] == 0 for value in self.values), sum(many > 1 for many in seen.values())
+
 
 class Stage:
     """The nodes, the load on them, and the questions that are asked of them."""
@@ -176,23 +194,6 @@ class Stage:
         wait(lambda: self.load.flows_since(time.monotonic() - 2 * AFTER_S), "acknowledgements")
         return Gap(self.load.longest_gap_s(since_s), leader == controller)
 
-    def judge(self) -> tuple[int, int]:
-        """(lost, duplicated) of what was acknowledged."""
-        self.load.rest()
-        settings = {"bootstrap.servers": self.trio.bootstrap, "group.id": "judge", "enable.auto.commit": False}
-        consumer = Consumer({**settings, "isolation.level": "read_uncommitted"})
-        _, end = consumer.get_watermark_offsets(TopicPartition(TOPIC, 0), timeout=30)
-        consumer.assign([TopicPartition(TOPIC, 0, OFFSET_BEGINNING)])
-        seen: Counter[int] = Counter()
-        position = 0
-        while position < end:
-            for one in consumer.consume(5000, 1.0):
-                assert one.error() is None, one.error()
-                seen[int(one.value())] += 1
-                position = one.offset() + 1
-        consumer.close()
-        return sum(seen[value] == 0 for value in self.load.values), sum(many > 1 for many in seen.values())
-
 
 @contextmanager
 def stage(engine: str, folder: Path) -> Iterator[Stage]:
@@ -215,7 +216,7 @@ def measure(engine: str, kills: int, stops: int, folder: Path) -> dict[str, obje
                 gaps[name].append(gap)
                 also = ", controller as well" if gap.was_controller else ""
                 print(f"{engine} {name} {number + 1} of {times}: {gap.seconds:.3f} s{also}", file=sys.stderr)
-        lost, duplicated = made.judge()
+        lost, duplicated = made.load.judge()
         told = len(made.load.values)
         return {"gaps": gaps, "lost": lost, "duplicated": duplicated, "errors": made.load.errors, "records": told}
 
