@@ -31,8 +31,9 @@ from logctl.engine.network.acceptor import CannotListen
 from logctl.engine.network.busy_notice import BusyNotice
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import limits_of
-from logctl.engine.network.peers import Peers
+from logctl.engine.network.peers import PeerEndpoint, Peers
 from logctl.engine.network.server import Server
+from logctl.engine.network.stall_thread import StallThread
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.cleaner_thread import CleanerThread
 from logctl.engine.storage.job_threads import JobThreads
@@ -73,6 +74,7 @@ class RunningNode:
         self._snapshot: Thread | None = None
         self._cleaner: CleanerThread
         self._jobs: JobThreads | None = None
+        self._stall_thread: StallThread | None = None
         self._ends = Event()
         self._is_listening = self._serves = False
 
@@ -165,6 +167,7 @@ class RunningNode:
         if self._access is not None:
             raft = self._parts.metadata.raft
             BusyNotice(self._loop, raft.node_id, lambda: raft.voters, self._access.find).start(self._ends)
+        self._stall_thread = StallThread(self._server, self._find_peer)
         self._server.tick_soon()
 
     def _job_threads(self) -> JobThreads:
@@ -180,13 +183,16 @@ class RunningNode:
             self._access.check_upgrade(parts.metadata.stored_image)
         return Peers(
             self._loop,
-            self._access.find if self._access else lambda node_id, lane: None,
+            self._find_peer,
             client_id=f"node-{self.settings.node_id}",
             timeout_ms=self.settings.integer("controller.quorum.request.timeout.ms"),
             on_response=self._server.on_peer_response,
             on_routine_response={REPLICATION_LANE: self._server.begin_tick},
             log_event=self._log_event,
         )
+
+    def _find_peer(self, node_id: int, lane: str) -> PeerEndpoint | None:
+        return self._access.find(node_id, lane) if self._access else None
 
     def _watch_listeners(self, secured: dict[str, SecuredListener]) -> None:
         """Load certificates and settings of listeners anew when they have changed."""
@@ -296,6 +302,8 @@ class RunningNode:
     def release(self) -> None:
         """End the threads that run without being asked."""
         self._ends.set()
+        if self._stall_thread is not None:
+            self._stall_thread.close()
         if self._jobs is not None:
             self._jobs.close()
 

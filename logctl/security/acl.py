@@ -193,6 +193,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     20009: ("DESCRIBE:GROUP", "the response omits the topics that the user may not describe"),
     20010: ("CLUSTER_ACTION:CLUSTER", ""),
     20011: ("DESCRIBE_CONFIGS:CLUSTER", "the response names only the topics that the user may describe"),
+    20012: ("CLUSTER_ACTION:CLUSTER", ""),
 }
 
 

@@ -83,6 +83,7 @@ def main() -> int:
     parser.add_argument("--tiering", action="store_true", help="tiered storage, for --minutes")
     parser.add_argument("--shares", action="store_true", help="share and streams groups in addition to --transactions")
     parser.add_argument("--full-volumes", action="store_true", help="--transactions on volumes that fill")
+    parser.add_argument("--stalled-disks", action="store_true", help="disks that stall or are slow")
     parser.add_argument("--processes", type=int, default=1, help="how many at a time (1)")
     parser.add_argument("--journal", type=Path, help="where to write down what is done, and to go on from")
     given = parser.parse_args()

@@ -23,6 +23,7 @@ from logctl.engine.broker.metadata.controller_tasks import ControllerTasks
 from logctl.engine.broker.metadata.forwarding import FORWARDED, Forwarding
 from logctl.engine.broker.partitions.log_cleaner import LogCleaner
 from logctl.engine.broker.partitions.scrubber import Scrubber
+from logctl.engine.broker.partitions.stall_watch import StallWatch
 from logctl.engine.broker.producer_ids import ProducerIds
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.replication.directory_assignments import AssignmentsManager
@@ -130,7 +131,9 @@ class Broker:
         """None until the cluster has `__share_group_state`."""
         self.coordinators: list[CoordinatorRuntime[Any]] = [self.groups, self.transactions]
         self.outbox: list[tuple[Request[Any], Answer]] = []
+        self.stall_watch = StallWatch(self)
         self.controller_tasks = ControllerTasks(metadata, settings, log_event)
+        self.stall_reports = self.controller_tasks.stall_reports
         self.client_quotas = ClientQuotas(settings)
         self.clients = ClientTable(metadata.clock())
         self.throttles = ReplicationQuotas(node_id, settings, lambda: self.metadata.image)

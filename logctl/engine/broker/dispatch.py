@@ -113,6 +113,7 @@ SERVED: Final = (
     20008,  # DescribeBuild
     20009,  # DescribeShareWindows
     20011,  # DescribeClients
+    20012,  # ReportStalledDisks
 )
 
 SERVED_BY_CONTROLLER: Final = (
@@ -158,8 +159,10 @@ SERVED_BY_CONTROLLER: Final = (
     81,  # RemoveRaftVoter
     82,  # UpdateRaftVoter
     94,  # UnregisterController
+    20005,  # DescribeDamage
     20008,  # DescribeBuild
     20010,  # ReportLogEnds
+    20012,  # ReportStalledDisks
 )
 """The APIs of the listeners in controller.listener.names: the quorum, registration of brokers, forwarded requests
 (`forwarding.py`), and tools that are given --bootstrap-controller (KIP-919)."""

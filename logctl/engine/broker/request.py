@@ -83,7 +83,9 @@ SHARE_STATE_LANES: Final = tuple(f"share-state-{number}" for number in range(4))
 """Several connections, because a request names only one share group and waits for replication."""
 DEAD_LETTER_LANE: Final = "dead-letters"
 END_OFFSET_LANE: Final = "end-offsets"
+STALL_LANE: Final = "stalls"
 BROKER_LANES: Final = (
+    STALL_LANE,
     VERIFICATION_LANE,
     MARKER_LANE,
     TIER_READ_LANE,

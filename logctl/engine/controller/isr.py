@@ -8,8 +8,8 @@ Unlike in Apache Kafka, a leader may propose a set without itself, as it does on
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Any, Final
+from collections.abc import Iterable, Set
+from typing import Any, Final, NamedTuple
 
 from logctl.engine.controller.brokers import check_broker
 from logctl.engine.controller.decision import Controller, Decision
@@ -35,14 +35,24 @@ EPOCHS_SINCE: Final = 3
 ANY_EPOCH: Final = -1
 
 
+class Barred(NamedTuple):
+    """The brokers that join no in-sync set because of their disk, and those that join only a set below its minimum."""
+
+    stalled: Set[int] = frozenset()
+    on_probation: Set[int] = frozenset()
+
+
+_NONE_BARRED: Final = Barred()
+
+
 def alter_partition(
-    controller: Controller, request: AlterPartitionRequest, version: int = EPOCHS_SINCE
+    controller: Controller, request: AlterPartitionRequest, version: int = EPOCHS_SINCE, barred: Barred = _NONE_BARRED
 ) -> Decision[AlterPartitionResponse]:
     """Each partition for itself, answered as it is afterwards. Raises WireError STALE_BROKER_EPOCH for the whole."""
     check_broker(controller.image, request.broker_id, request.broker_epoch)
     terms, records, topics = ElectionRules(controller), [], []
     for asked in request.topics:
-        made = [_alter(terms, request.broker_id, asked, one, version) for one in asked.partitions]
+        made = [_alter(terms, request.broker_id, asked, one, version, barred) for one in asked.partitions]
         records += [record for record, _ in made if record is not None]
         topics.append(AlterPartitionResponseTopicData(asked.topic_id, [answer for _, answer in made]))
     return Decision(records, AlterPartitionResponse(topics=topics))
@@ -54,6 +64,7 @@ def _alter(
     asked: AlterPartitionRequestTopicData,
     wanted: AlterPartitionRequestPartitionData,
     version: int,
+    barred: Barred,
 ) -> tuple[Any, AlterPartitionResponsePartitionData]:
     """The record, if there is one, and the line of the answer."""
     number = wanted.partition_index
@@ -61,6 +72,11 @@ def _alter(
     try:
         topic = _topic(terms.image, asked.topic_id)
         partition = _checked(terms, topic, broker_id, wanted, members)
+        joining = {member.broker_id for member in members}.difference(partition.isr)
+        if joining & barred.stalled or (
+            joining & barred.on_probation and len(partition.isr) >= terms.min_isr(topic, partition.replicas)
+        ):
+            raise WireError(errors.INELIGIBLE_REPLICA)
     except WireError as refusal:
         return None, AlterPartitionResponsePartitionData(partition_index=number, error_code=refusal.code)
     target = partition._replace(

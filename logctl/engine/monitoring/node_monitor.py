@@ -44,6 +44,7 @@ if TYPE_CHECKING:
 SLICE_S: Final = 0.001
 HEALTH_TIMEOUT_S: Final = 5.0
 SCRAPE_TIMEOUT_S: Final = 30.0
+STALLED_TIMEOUT_S: Final = 1.0
 
 Reading = Iterator[Family | None]
 
@@ -179,8 +180,14 @@ class NodeMonitor:
     def _collect(self) -> list[Family]:
         if not self._has_loop:
             raise OperationFailed("the node is starting")
-        families = self._on_loop(self._read(), SCRAPE_TIMEOUT_S)
-        return [*families, *server_metrics.of_disks(self._parts.directories), *process_families()]
+        directories, stalled = self._parts.directories, self._parts.broker.stall_watch.stalled
+        families: list[Family] = []
+        if stalled:  # the disk may block the loop, and the question for its free space
+            with suppress(DeadlineExceeded):
+                families = self._on_loop(self._read(), STALLED_TIMEOUT_S)
+        else:
+            families = [*self._on_loop(self._read(), SCRAPE_TIMEOUT_S), *server_metrics.of_disks(directories)]
+        return [*families, server_metrics.of_stalls(directories, stalled), *process_families()]
 
     def _health(self) -> str:
         """Recovery at the start and the last flush at the stop may take long, and must not look like a fault."""

@@ -79,6 +79,13 @@ def of_requests(times: RequestTimes) -> list[Family]:
     return [counts, seconds]
 
 
+def of_stalls(directories: Sequence[LogDir], stalled: Sequence[str]) -> Family:
+    family = Family("logctl_log_dir_stalled", "gauge", "1 while the disk completes no writes.", ("log_dir",))
+    for directory in directories:
+        family.add(int(directory.path in stalled), directory.path)
+    return family
+
+
 def of_disks(directories: Sequence[LogDir]) -> list[Family]:
     """Not on the loop: a failing disk may take long to answer."""
     free = Family("logctl_log_dir_free_bytes", "gauge", "Free bytes on the log directory's volume.", ("log_dir",))

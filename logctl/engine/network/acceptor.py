@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import socket
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import UsageError
@@ -62,6 +63,13 @@ class Acceptor:
             self._loop.remove_reader(sock)
             sock.close()
         self._listening = {}
+
+    def close_waiting(self, names: set[str]) -> None:
+        """Close the connections that wait at these listeners. Any thread may call this."""
+        for sock, name in self._listening.copy().items():
+            with suppress(OSError):
+                for _ in range(socket.SOMAXCONN if name in names else 0):
+                    sock.accept()[0].close()
 
     def _accept(self, listening: socket.socket, listener: str) -> None:
         for _ in range(_ACCEPTED_PER_TURN):

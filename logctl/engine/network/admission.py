@@ -63,6 +63,14 @@ class Admission:
                 connection.close()
             server.loop.call_later(_ABSENT_S, self._listen_again)
 
+    def disconnect_clients(self) -> None:
+        """End the connections of clients from another thread, also while the event loop is blocked."""
+        self._acceptor.close_waiting({listener.name for listener in self._client_listeners})
+        for connection in self._server.connections.copy().values():
+            if not connection.peer.at_controller:
+                with suppress(OSError):
+                    connection.sock.shutdown(socket.SHUT_RDWR)
+
     def _listen_again(self) -> None:
         if not self._server.stopping:
             with suppress(UsageError):  # reopening reports a port that was taken meanwhile

@@ -473,6 +473,16 @@ class Server:
                 self.report_exception(f"Answering {connection.peer.host}:{connection.peer.port} failed")
                 connection.close()
 
+    # For the thread of `StallWatch`.
+
+    def running_flushes(self) -> list[tuple[str, int]]:
+        """Return the name and the round of each busy flusher that requests wait for."""
+        flushers = {"flusher": self._flusher, "metadata flusher": self._metadata_flusher}
+        return [(name, flusher.finished_rounds) for name, flusher in flushers.items() if flusher.busy]
+
+    def disconnect_clients(self) -> None:
+        self.admission.disconnect_clients()
+
     # Requests.
 
     def handle(self, request: Request[Any]) -> Any:

@@ -227,6 +227,11 @@ class RaftNode:
         else:
             self._become_unattached(now_ms)
 
+    def postpone_election(self, now_ms: int) -> None:
+        """Put off an election that is due. A leader still resigns without a majority."""
+        if now_ms >= self.role.deadline_ms and not self.is_leader:
+            self.role.deadline_ms = self._election_deadline(now_ms)
+
     def _become_unattached(self, now_ms: int) -> None:
         """An observer is never a candidate: it is unattached until it learns the leader."""
         role = UnattachedState(self._election_deadline(now_ms), self._voted_id)
@@ -323,7 +328,7 @@ class RaftNode:
             role.deadline_ms = min(role.deadline_ms, now_ms + 1 + self._jitter(_SOON_MS))
 
     def resign(self, now_ms: int) -> None:
-        """Leader: resign at an orderly stop; the voter with the longest log may begin an election at once."""
+        """Leader: resign; the voter with the longest log may begin an election at once."""
         if not isinstance(self.role, LeaderState):
             return
         progress = self.role.progress

@@ -16,17 +16,26 @@ from logctl.engine.simulation.full_volumes import FullVolumeSimulation
 from logctl.engine.simulation.power_cuts import PowerCutSimulation
 from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.single_node import SingleNodeSimulation
+from logctl.engine.simulation.stalled_disks import StalledDiskSimulation
 from logctl.engine.simulation.storage import StorageSimulation
 from logctl.engine.simulation.tiering import TieringSimulation
 from logctl.engine.simulation.transactions import TransactionSimulation
 
 EVENTS = 150
 MINUTES = 1.0
-WORKLOADS = ("shares", "tiering", "full_volumes", "transactions", "storage")
+WORKLOADS = ("shares", "tiering", "full_volumes", "stalled_disks", "transactions", "storage")
 
 
 def new_world(
-    seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool, shares: bool, full_volumes: bool
+    seed: int,
+    nodes: int,
+    *,
+    storage: bool,
+    transactions: bool,
+    tiering: bool,
+    shares: bool,
+    full_volumes: bool,
+    stalled_disks: bool,
 ) -> SimulatedCluster:
     if shares:
         return ShareSimulation(seed, nodes)
@@ -34,6 +43,8 @@ def new_world(
         return TieringSimulation(seed, nodes)
     if full_volumes:
         return FullVolumeSimulation(seed, nodes)
+    if stalled_disks:
+        return StalledDiskSimulation(seed, nodes)
     if transactions:
         return TransactionSimulation(seed, nodes)
     if storage:
@@ -78,6 +89,7 @@ def _parser() -> argparse.ArgumentParser:
         help="stop three simulated nodes at once, and return them intact, empty or from an old copy",
     )
     parser.add_argument("--full-volumes", action="store_true", help="fill the volumes (implies --transactions)")
+    parser.add_argument("--stalled-disks", action="store_true", help="stall and slow down the disks")
     parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the simulation trace")
     return parser
 

@@ -367,6 +367,7 @@ class Machine:
         self.faulty = False
         if self.node is not None:
             self.node.slow_down(_FLUSH_S)
+            self.node.end_stall()
 
     def later(self, delay_s: float, callback: Callable[[], None]) -> None:
         """Call it after a delay, unless the process has been restarted by then."""

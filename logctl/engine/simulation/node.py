@@ -20,6 +20,7 @@ from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.broker.partitions.disk_space import DiskSpace
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
+from logctl.engine.broker.partitions.stall_watch import TICK_MS, Probe
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.broker.request import BROKER_LANES
 from logctl.engine.components import NodeComponents
@@ -48,6 +49,7 @@ _SWEEP_S = 1.0
 _LEAVE_S = 5.0
 _ROUNDING_S = 1e-6
 _BACKGROUND_FLUSH_S = 0.1
+_STALL_POLL_S = 0.1
 _EAGER_JOURNAL = JournalLimits(file_bytes=64 << 10, saved_syncs=1, lap_ms=3000)
 _OFFSETS_SEGMENT_BYTES = 2000
 """Small enough for compaction to be needed."""
@@ -136,7 +138,9 @@ class SimulatedFlusher(Flusher):
     """Group commit without a thread: the logs of a round are synced one by one, in random order, with delays."""
 
     def __init__(self, loop: ProcessLoop, random: Random, done: RoundDone, slowest_s: float | None = None) -> None:
-        self.busy = False
+        self.busy = self.is_stalled = False
+        self.finished_rounds = 0
+        self.begun_s = 0.0
         self.slowest_s = slowest_s or random.choice((0.0005, 0.003, 0.02))
         self._loop = loop
         self._random = random
@@ -147,7 +151,7 @@ class SimulatedFlusher(Flusher):
 
     def start(self, work: Work, tasks: Sequence[JournalTask] = ()) -> None:
         assert not self.busy
-        self.busy = True
+        self.busy, self.begun_s = True, self._loop.time()
         self._left = [*work, *tasks]
         self._random.shuffle(self._left)
         self._outcome, self._ran = [], []
@@ -162,7 +166,9 @@ class SimulatedFlusher(Flusher):
         self._loop.call_later(self._random.random() * self.slowest_s, self._proceed)
 
     def _proceed(self) -> None:
-        if self._left:
+        if self.is_stalled:
+            self._loop.call_later(_STALL_POLL_S, self._proceed)
+        elif self._left:
             self._sync()
             self._wait()
         else:
@@ -196,6 +202,16 @@ class SimulatedServer(Server):
     def admit(self, end: ServerEnd, port: int, host: str = "10.0.0.2", listener: str = FOR_CLIENTS) -> None:
         self.now_ms = self.clock()
         self.admission.admit(cast(Any, end), host, port, listener)
+
+    @property
+    def flushers(self) -> list[SimulatedFlusher]:
+        """The flushers that requests wait for."""
+        return cast(list[SimulatedFlusher], [self._flusher, self._metadata_flusher])
+
+    def disconnect_clients(self) -> None:
+        for connection in list(self.connections.values()):
+            if not connection.peer.at_controller:
+                cast(ServerEnd, connection.sock).fail()
 
     def end_tick(self) -> None:
         super().end_tick()
@@ -256,6 +272,8 @@ class SimulatedNode:
         self._loop = loop
         self._random = random
         self._process = ProcessLoop(loop, pace)
+        self._watch_loop = ProcessLoop(loop, pace)
+        self._blocked_since_s: float | None = None
         self._calls: list[OutgoingEnd] = []
         self._ends: list[ServerEnd] = []
         paths = list(dict.fromkeys([settings.metadata_dir, *settings.log_dirs]))
@@ -274,7 +292,7 @@ class SimulatedNode:
         self._adapt_directories(has_reserve)
         self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock.now_ms)
         self.server.begin(self._process, random, frozenset((BETWEEN_NODES,) if self.parts.is_clustered else ()))
-        self._peers = self._connect_peers(dial, log_event)
+        self._peers = self._connect_peers(self._process, dial, log_event, self.server.on_peer_response)
         jobs = bucket and SimulatedJobs(bucket, settings.node_id, self._process, random, self.server.on_peer_response)
         try:
             self.parts.start(
@@ -290,6 +308,7 @@ class SimulatedNode:
             self.end()
             raise
         self._replace_threads()
+        self._start_stall_watch(dial, log_event)
 
     def _adapt_directories(self, has_reserve: bool) -> None:
         """Give half of all nodes a small flush journal at once. The other nodes mostly flush each log directly."""
@@ -307,14 +326,36 @@ class SimulatedNode:
         self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
         self.server.tick_soon()
 
-    def _connect_peers(self, dial: Dial, log_event: Callable[[str, str], None]) -> SimulatedPeers:
+    def _start_stall_watch(self, dial: Dial, log_event: Callable[[str, str], None]) -> None:
+        """Run the watch on a loop of its own. A probe takes as long as an average flush."""
+        watch, later, flusher = self.broker.stall_watch, self._watch_loop.call_later, self.server.flushers[0]
+
+        def finish(probe: Probe) -> None:
+            if flusher.is_stalled:
+                later(_STALL_POLL_S, finish, probe)
+            else:
+                probe.finish()
+
+        def tick() -> None:
+            later(TICK_MS / 1000, tick)
+            watch.tick()
+
+        peers = self._connect_peers(self._watch_loop, dial, log_event, lambda: None)
+        watch.attach(
+            self.server, peers, lambda probe: later(flusher.slowest_s / 2, finish, probe), partial(log_event, "disk")
+        )
+        tick()
+
+    def _connect_peers(
+        self, loop: ProcessLoop, dial: Dial, log_event: Callable[[str, str], None], on_response: Callable[[], None]
+    ) -> SimulatedPeers:
         settings = self.parts.settings
         peers = SimulatedPeers(
-            cast(asyncio.AbstractEventLoop, self._process),
+            cast(asyncio.AbstractEventLoop, loop),
             lambda node_id, lane: endpoint_of(node_id),
             client_id=f"node-{settings.node_id}",
             timeout_ms=settings.integer("controller.quorum.request.timeout.ms"),
-            on_response=self.server.on_peer_response,
+            on_response=on_response,
             on_routine_response={REPLICATION: self.server.begin_tick},
             log_event=log_event,
         )
@@ -356,9 +397,30 @@ class SimulatedNode:
 
     def slow_down(self, slowest_s: float) -> None:
         """Set the longest delay of a flush."""
-        for flusher in (self.server._flusher, self.server._metadata_flusher):
-            assert isinstance(flusher, SimulatedFlusher)
+        for flusher in self.server.flushers:
             flusher.slowest_s = slowest_s
+
+    def stall(self, *, blocks_loop: bool) -> None:
+        """Hold flushes and probes until `end_stall`. On a frozen volume, a write blocks the event loop too."""
+        for flusher in self.server.flushers:
+            flusher.is_stalled = True
+        if blocks_loop:
+            self._blocked_since_s = self._process.time()
+            self._process.suspend()
+
+    def end_stall(self) -> None:
+        for flusher in self.server.flushers:
+            flusher.is_stalled = False
+        if self._blocked_since_s is not None:
+            self._blocked_since_s = None
+            self._process.go_on()
+
+    @property
+    def waited_s(self) -> float:
+        """For how long a flusher or the event loop has been waiting for the disk."""
+        now_s = self._process.time()
+        begun_s = [flusher.begun_s for flusher in self.server.flushers if flusher.busy]
+        return now_s - min([self._blocked_since_s or now_s, *begun_s])
 
     def break_connections(self, random: Random) -> None:
         """Break some connections to this node."""
@@ -368,9 +430,11 @@ class SimulatedNode:
 
     def suspend(self) -> None:
         self._process.suspend()
+        self._watch_loop.suspend()
 
     def go_on(self) -> None:
         self._process.go_on()
+        self._watch_loop.go_on()
 
     def _snapshot_aside(self, task: SnapshotTask) -> None:
         self._process.call_later(self._random.random() * 0.05, self._snapshot, task)
@@ -469,6 +533,6 @@ class SimulatedNode:
 
     def end(self) -> None:
         """End the process at once."""
-        self._process.alive = False
+        self._process.alive = self._watch_loop.alive = False
         for end in (*self._ends, *self._calls):
             end.close()

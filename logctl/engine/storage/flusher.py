@@ -66,6 +66,7 @@ class Flusher:
         self._times = times
         self._very_many = very_many
         self.busy = False
+        self.finished_rounds = 0
         self._post = post
         self._done = done
         self._rounds: SimpleQueue[tuple[Work, Sequence[JournalTask]] | None] = SimpleQueue()
@@ -127,6 +128,7 @@ class Flusher:
 
     def _report(self, outcome: list[Flushed], ran: RanTasks) -> None:
         self.busy = False
+        self.finished_rounds += 1
         self._done(outcome, ran)
 
 

@@ -34,6 +34,12 @@ class FaultyLogDir(Struct):
     is_full: bool = field(BOOL, "0+", tag=0)  # it refuses only producers' records, for lack of space
 
 
+class StalledLogDir(Struct):
+    node_id: int = field(INT32, "0+")  # this node, or a node that has reported to this node
+    log_dir: str = field(STRING, "0+")  # absolute path of the directory
+    is_on_probation: bool = field(BOOL, "0+")  # the disk works again, but not yet for long
+
+
 class StrayFolder(Struct):
     path: str = field(STRING, "0+")  # absolute path of the folder
     offset: int = field(INT64, "0+", default=-1)  # the first offset that a truncation moved here; -1: a whole log
@@ -48,3 +54,4 @@ class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"
     log_dirs: list[FaultyLogDir] = field(array(FaultyLogDir), "0+")  # directories that do not work
     leaderless_logs: list[LogEnd] = field(array(LogEnd), "0+", tagged="0+", tag=0)  # replicas without a leader
     strays: list[StrayFolder] = field(array(StrayFolder), "0+", tagged="0+", tag=1)  # records that were set aside
+    stalls: list[StalledLogDir] = field(array(StalledLogDir), "0+", tagged="0+", tag=2)  # of all nodes

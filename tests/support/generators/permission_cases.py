@@ -378,6 +378,7 @@ CASES: Final = (
     _cluster("DESCRIBE", "DescribeDamage", 0),
     _cluster("CLUSTER_ACTION", "DescribeReplicatedOffset", 0),
     _cluster("CLUSTER_ACTION", "CheckReplica", 0),
+    _cluster("CLUSTER_ACTION", "ReportStalledDisks", 0),
     _cluster("DESCRIBE", "DescribeBuild", 0),
     _cluster("DESCRIBE_CONFIGS", "DescribeClients", 0),
     PermissionCase("DESCRIBE GROUP billing", GROUP, "DescribeShareWindows", 0, {"group_ids": ["billing"]}),

@@ -38,6 +38,8 @@ RESOURCES: Final = {0: AclResource.GROUP, 1: AclResource.TRANSACTIONAL_ID}
 
 
 def handle(broker: Broker, request: Request[FindCoordinatorRequest], now_ms: int) -> Answer:
+    if broker.stall_watch.is_metadata_outdated:
+        return None  # the client asks another broker
     topic = TOPICS.get(request.body.key_type)
     is_share = request.body.key_type == SHARE
     if topic is None or (is_share and request.version < FIRST_VERSION_WITH_SHARES):

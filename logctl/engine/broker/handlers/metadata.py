@@ -42,6 +42,8 @@ NO_LEADER = -1
 
 
 def handle(broker: Broker, request: Request[MetadataRequest], now_ms: int) -> Answer:
+    if broker.stall_watch.is_metadata_outdated:
+        return None  # the client asks another broker
     asked = request.body.topics
     if asked is None or (request.version == 0 and not asked):
         return in_portions(broker, request, _respond(broker, request, _every_topic(broker, request)), now_ms)

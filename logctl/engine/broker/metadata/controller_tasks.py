@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.engine.broker.metadata.leader_watch import LeaderWatch
 from logctl.engine.broker.metadata.log_elections import LogElections
 from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
+from logctl.engine.broker.metadata.stall_reports import StallReports
 from logctl.engine.controller.brokers import fence_broker
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.heartbeats import Sessions
@@ -68,6 +69,7 @@ class ControllerTasks:
         self._settings = settings
         self._log_event = log_event
         self.log_elections = LogElections(metadata, log_event)
+        self.stall_reports = StallReports(metadata.raft.node_id, log_event)
         self._unheard = set(metadata.stored_image.brokers)
         self._epoch = -1
         self._high_watermark = 0
@@ -226,6 +228,10 @@ class ControllerTasks:
             broker_id = ended.broker_id
             session_ms = sessions.timeout_of(broker_id, now_ms)
             reason = f"Broker {broker_id} has sent no heartbeat for {session_ms} ms"
+            if broker_id in self.stall_reports.stalled(now_ms):
+                sessions.forget(broker_id)  # its return is no sign of an overload
+                self._begin_fencing(broker_id, f"{reason}, and its disk has stalled")
+                continue
             if sessions.is_doubted(broker_id):
                 reason += ", and is unreachable or has restarted"
             elif session_ms < sessions.timeout_ms:

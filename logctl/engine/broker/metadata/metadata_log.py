@@ -166,6 +166,8 @@ class MetadataLog:
         self.fatal_reason = ""
         """Why the node must stop: its log is for a newer version, or a recovery has superseded the log."""
         self.outbox: list[Envelope] = []
+        self.waits_for_disk = False
+        """Set by `StallWatch`. An election then waits: writing its state would block the event loop."""
         self.stored_image = stored.image
         """The image of the whole log at the start, committed or not."""
         self.notes = stored.notes
@@ -242,6 +244,8 @@ class MetadataLog:
         if self.has_failed or self.log.failed is not None:  # a single voter could not write its next election
             return
         self._commit_postponed()
+        if self.waits_for_disk:
+            self.raft.postpone_election(now_ms)
         self.raft.tick(now_ms)
         self._carry_out()
         due_ms = self.snapshots.due_ms()

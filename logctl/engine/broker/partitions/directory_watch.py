@@ -181,7 +181,7 @@ def _probe(directory: LogDir, fault: DiskFault | None) -> DiskFault | None:
     """Write and flush a file in the directory, and beside the file of its fault; return what fails."""
     try:
         directory.check_mounted()
-        _write_probe_file(directory, directory.path)
+        write_probe_file(directory, directory.path)
         if fault is not None and fault.is_full:
             _check_room(directory)
         elif fault is not None:
@@ -191,7 +191,7 @@ def _probe(directory: LogDir, fault: DiskFault | None) -> DiskFault | None:
     return None
 
 
-def _write_probe_file(directory: LogDir, folder: str) -> None:
+def write_probe_file(directory: LogDir, folder: str) -> None:
     path = f"{folder}/{_PROBE_FILE}"
     file = directory.disk.open(path, create=True)
     try:
@@ -215,6 +215,6 @@ def _check_place(directory: LogDir, path: str) -> None:
     """Rights and attributes can differ for the folder of one log, and for one segment."""
     disk, folder = directory.disk, path.rpartition("/")[0]
     if folder.startswith(f"{directory.path}/") and disk.exists(folder):
-        _write_probe_file(directory, folder)
+        write_probe_file(directory, folder)
         if path.endswith(".log") and disk.exists(path):
             disk.open(path).pwritev([b""], 0)
