@@ -450,9 +450,14 @@ class Cluster:
         """The fault for which a node of logctl has left its cluster, if that is why it closes connections."""
 
         try:
-            faults = self.client.ask(address, damage_request(), deadline.at_most(1.0)).log_dirs
+            damage = self.client.ask(address, damage_request(), deadline.at_most(1.0))
         except LogctlError:
             return None
+        faults = damage.log_dirs
+        if damage.stalls and not faults:
+            disk = f"the disk of {damage.stalls[0].log_dir} on node {damage.stalls[0].node_id}"
+            hint = "check that volume, and meanwhile use the address of another broker"
+            return Unreachable(f"the broker at {address} closes connections, and {disk} has stalled", hint)
         if not faults:
             return None
         offline = f"its log directory {faults[0].log_dir} is offline: {faults[0].description}"

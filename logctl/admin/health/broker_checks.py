@@ -36,9 +36,11 @@ def missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
         hint = f"start the broker, or remove it permanently with `logctl node decommission {broker} --drain`"
         if broker in view.storage_faults.running_fenced:
             state, hint = "the broker runs, but is fenced", "read the broker's log for the reason"
+        if stall := view.storage_faults.stall_of(broker):
+            state, hint = "the broker runs, but is fenced", stall.hint
         yield finding_of(FindingSeverity.WARNING, f"broker {broker}", f"{state}{holds}", hint)
     for broker, error in sorted(view.silent.items()):
-        if unanswered(error):
+        if unanswered(error) and not view.storage_faults.stall_of(broker):
             sentence = f"the broker is listed by the cluster but does not answer: {error.message}"
             yield finding_of(
                 FindingSeverity.WARNING,
@@ -75,6 +77,9 @@ def _full(view: ClusterView, one: BrokerLogDir, share: float, limits: HealthThre
 
 def offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     yield from _not_looked_at(view)
+    for stall in view.storage_faults.stalls:
+        severity = FindingSeverity.WARNING if stall.is_on_probation else FindingSeverity.CRITICAL
+        yield finding_of(severity, f"node {stall.node_id}", stall.sentence, stall.hint)
     faults = {(fault.broker, fault.path): fault for fault in view.storage_faults.log_dirs}
     for fault in faults.values():
         finding = finding_of(FindingSeverity.CRITICAL, f"broker {fault.broker}", fault.sentence, fault.hint)

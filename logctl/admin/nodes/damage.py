@@ -145,6 +145,25 @@ class LogDirFault(NamedTuple):
         return f"{remedy}; the node then goes on without a restart"
 
 
+class DiskStall(NamedTuple):
+    """A log directory whose disk completes no writes. `is_on_probation`: the disk works again, but not yet for long."""
+
+    node_id: int
+    path: str
+    is_on_probation: bool = False
+
+    @property
+    def sentence(self) -> str:
+        state = "works again after a stall" if self.is_on_probation else "has stalled, and completes no writes"
+        return f"the disk of log directory {self.path} {state}"
+
+    @property
+    def hint(self) -> str:
+        if self.is_on_probation:
+            return "look for the stall's cause in the kernel log; the node is back in full use within three minutes"
+        return "check the volume and the kernel log; the node runs, and returns by itself when the disk works again"
+
+
 class Stray(NamedTuple):
     """A stray folder: the records from `offset` up to `end_offset` that a truncation has removed, or with -1 a whole
     log. `is_loss`: there is evidence that committed records are among them."""
@@ -164,6 +183,10 @@ class StorageFaults(NamedTuple):
     running_fenced: frozenset[int] = frozenset()
     leaderless: tuple[LeaderlessPartition, ...] = ()
     strays: tuple[Stray, ...] = ()
+    stalls: tuple[DiskStall, ...] = ()
+
+    def stall_of(self, node_id: int) -> DiskStall | None:
+        return next((stall for stall in self.stalls if stall.node_id == node_id), None)
 
 
 def read_storage_faults(
@@ -182,6 +205,11 @@ def read_storage_faults(
         for broker, response in sorted({**running, **gathered.answers}.items())
         for one in response.log_dirs
     )
+    stalls = {
+        (stall.node_id, stall.log_dir): DiskStall(stall.node_id, stall.log_dir, stall.is_on_probation)
+        for response in (*running.values(), *gathered.answers.values())
+        for stall in response.stalls
+    }
     found = []
     for broker, response in sorted(gathered.answers.items()):
         if response.error_code:
@@ -193,7 +221,7 @@ def read_storage_faults(
             damage = LogDamage(*place, one.description, one.places, one.is_replaced, others, one.is_lost)
             found.append(damage._replace(is_compact_only=one.is_compact_only))
     for error in gathered.missing.values():
-        if not found and not log_dirs and not isinstance(error, NotOffered):
+        if not (found or log_dirs or stalls) and not isinstance(error, NotOffered):
             raise error
     strays = tuple(
         Stray(broker, stray.path, stray.offset, stray.end_offset, stray.is_loss)
@@ -201,7 +229,14 @@ def read_storage_faults(
         for stray in response.strays
     )
     leaderless = tuple(leaderless_partitions(gathered.answers, topics))
-    return StorageFaults(with_intact_copies(found, topics), log_dirs, frozenset(running), leaderless, strays)
+    return StorageFaults(
+        with_intact_copies(found, topics),
+        log_dirs,
+        frozenset(running),
+        leaderless,
+        strays,
+        tuple(sorted(stalls.values())),
+    )
 
 
 def with_intact_copies(found: Sequence[LogDamage], topics: Mapping[str, Topic]) -> tuple[LogDamage, ...]:

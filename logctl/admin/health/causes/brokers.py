@@ -1,4 +1,4 @@
-"""Brokers that are down, and a metadata quorum at risk."""
+"""Brokers that are down, stalled disks, and a metadata quorum at risk."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def broker_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) 
         down = down - evidence.view.brokers.keys()
     view, damage = evidence.view, _damage(evidence.view, down)
     held = set().union(*damage.topics.values()) - damage.lagging
-    of_topics = unexplained.take(lambda finding: _is_about_replicas(finding) and topic_of(finding) in held)
+    of_topics = _take_of_topics(unexplained, held)
     shared = unexplained.take(lambda finding: _follows_from_outage(finding, view, down))
     lost_quorum = any(map(_is_quorum_loss, unexplained.findings))
     for broker in sorted(down):
@@ -71,6 +71,28 @@ def broker_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) 
         shared = []
         if found or evidence.complete:
             yield _broker_down(evidence, broker, down, damage, found, lost_quorum)
+
+
+def stall_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
+    """Yield a cause for each node with a stalled disk, unless its broker is down and has a cause already."""
+    for stall in evidence.view.storage_faults.stalls:
+        if found := _take_own(unexplained, stall.node_id, ("node",)):
+            damage = _damage(evidence.view, {stall.node_id})
+            found += _take_of_topics(unexplained, damage.topics[stall.node_id] - damage.lagging)
+            yield cause(
+                "other",
+                severity_of(found),
+                f"node {stall.node_id}",
+                f"Node {stall.node_id} {'had' if stall.is_on_probation else 'has'} a stalled disk",
+                stall.sentence,
+                hint=stall.hint,
+                effects=effects_of([finding for finding in found if finding.sentence != stall.sentence]),
+                variant="stalled disk",
+            )
+
+
+def _take_of_topics(unexplained: Unexplained, topics: set[str]) -> list[HealthFinding]:
+    return unexplained.take(lambda finding: _is_about_replicas(finding) and topic_of(finding) in topics)
 
 
 def _advertised_errors(view: ClusterView) -> list[LogctlError]:
@@ -103,8 +125,8 @@ def _no_route(view: ClusterView, errors: Sequence[LogctlError], unexplained: Une
     )
 
 
-def _take_own(unexplained: Unexplained, broker: int) -> list[HealthFinding]:
-    subjects = (f"broker {broker}", f"node {broker}")
+def _take_own(unexplained: Unexplained, node_id: int, nouns: Sequence[str] = ("broker", "node")) -> list[HealthFinding]:
+    subjects = [f"{noun} {node_id}" for noun in nouns]
     return unexplained.take(lambda finding: finding.subject in subjects and finding.check not in _NOT_EFFECTS)
 
 
@@ -165,7 +187,9 @@ def _broker_down(
     if error := _route_error(evidence, broker):
         leaders = sum(entry.leader == broker for topic in view.topics.values() for entry in topic.partitions)
         detail = f"{error.message}; the cluster lists the broker as running, with {counted(leaders, 'leader')}"
-    if (fault := evidence.faults.get(broker)) and fault.full_volume:
+    if stall := view.storage_faults.stall_of(broker):
+        detail = f"{stall.sentence}; {detail}"
+    elif (fault := evidence.faults.get(broker)) and fault.full_volume:
         detail = f"{fault.full_volume}; {detail}"
     elif _log_dir_fault(view, broker):
         detail = f"a log directory is offline; {detail}"
@@ -186,6 +210,8 @@ def _broker_down(
 def _route_error(evidence: Evidence, broker: int) -> LogctlError | None:
     """Return the error of a listed broker that this machine never reached, unless the broker has a known fault."""
     node, error = evidence.local.get(broker), evidence.view.silent.get(broker)
+    if evidence.view.storage_faults.stall_of(broker):
+        return None
     may_run = node is None or (node.is_running and node.state == "running" and broker not in evidence.suspended)
     return error if may_run and isinstance(error, AdvertisedUnreachable | TunnelDown) else None
 
@@ -198,6 +224,8 @@ def _state(evidence: Evidence, broker: int) -> str:
     node = evidence.local.get(broker)
     if broker in evidence.suspended:
         return "is suspended"
+    if evidence.view.storage_faults.stall_of(broker):
+        return "has a stalled disk"
     if broker in evidence.view.storage_faults.running_fenced:
         return "is fenced"
     if _route_error(evidence, broker):
@@ -213,7 +241,7 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
     node = evidence.local.get(node_id)
     if node is not None and node_id in evidence.suspended:
         return f"process {node.pid} is suspended (SIGSTOP): resume the process with `kill -CONT {node.pid}`"
-    if fault := _log_dir_fault(evidence.view, node_id):
+    if fault := evidence.view.storage_faults.stall_of(node_id) or _log_dir_fault(evidence.view, node_id):
         return fault.hint
     if node is None and node_id in evidence.view.storage_faults.running_fenced:
         return "the node runs, but the controller has fenced its broker: read the node's log for the reason"
@@ -244,6 +272,8 @@ def _startable(evidence: Evidence, node_id: int) -> bool:
 
 
 def _start_remedies(evidence: Evidence, broker: int, down: set[int]) -> list[Remedy]:
+    if evidence.view.storage_faults.stall_of(broker):
+        return []
     if broker in evidence.emptied:
         return [start_remedy(f"start broker {broker} with an empty log directory", [broker])]
     if not _startable(evidence, broker):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from logctl.admin.health.causes import findings
 from logctl.admin.health.causes.balance import balance_causes
-from logctl.admin.health.causes.brokers import broker_causes, down_brokers, quorum_causes
+from logctl.admin.health.causes.brokers import broker_causes, down_brokers, quorum_causes, stall_causes
 from logctl.admin.health.causes.disks import disk_causes
 from logctl.admin.health.causes.elections import election_causes
 from logctl.admin.health.causes.emergency_limits import emergency_limit_causes
@@ -27,6 +27,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *service_causes(unexplained),
         *findings.permission_causes(unexplained),
         *broker_causes(evidence, down, unexplained),
+        *stall_causes(evidence, unexplained),
         *quorum_causes(evidence, unexplained),
         *election_causes(evidence, unexplained),
         *disk_causes(evidence, unexplained),

@@ -124,6 +124,9 @@ _ALERTS: Final = (
         f"A log directory of node {_NODE} has failed or is full", "logctl logdir list CLUSTER",
     ),
     AlertRule(
+        "DiskStalled", "critical", SHORT, "logctl_log_dir_stalled{@node}", "> 0", _VOLUME + " completes no writes",
+    ),
+    AlertRule(
         "SlowFlushes", "warning", LONG,
         "rate(logctl_flush_duration_seconds_sum{@node}[@window]) / "
         "rate(logctl_flush_duration_seconds_count{@node}[@window])", "> 0.5",

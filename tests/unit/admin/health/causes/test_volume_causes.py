@@ -1,4 +1,4 @@
-"""Causes and remedies of volumes that fill."""
+"""Causes and remedies of volumes that fill or stall."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from logctl.admin.health.causes.evidence import ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter
 from logctl.admin.health.checks import judge
 from logctl.admin.health.findings import verdict
-from logctl.admin.nodes.damage import LogDirFault, StorageFaults
+from logctl.admin.nodes.damage import DiskStall, LogDirFault, StorageFaults
 from logctl.client.connection.link import Address
 
 RULES = {"orders": RetentionRules()}
@@ -182,6 +182,24 @@ def test_a_directory_that_refuses_records_is_one_cause_with_its_volume():
     assert (cause["title"], verdict(judge(view))) == ("Disk full (broker 1)", "critical")
     assert cause["hint"].startswith("`logctl topic trim orders --to-latest`")
     assert any(command.startswith("config set retention.ms=1m") for command in commands(cause))
+
+
+@pytest.mark.parametrize(
+    ("view", "stall", "title", "level"),
+    [
+        (SOUND, DiskStall(2, "/data/b"), "Node 2 has a stalled disk", "critical"),
+        (SOUND, DiskStall(2, "/data/b", is_on_probation=True), "Node 2 had a stalled disk", "warning"),
+        (SOUND, DiskStall(100, "/data/b"), "Node 100 has a stalled disk", "critical"),
+        (WITHOUT_2, DiskStall(2, "/data/b"), "Broker 2 has a stalled disk (2 of 3 up)", "critical"),
+    ],
+    ids=["serving", "on probation", "a controller", "fenced"],
+)
+def test_a_stalled_disk_is_one_cause_that_does_not_ask_for_a_start(view, stall, title, level):
+    view = view._replace(storage_faults=StorageFaults(stalls=(stall,)))
+    [cause] = causes(view)
+    assert (cause["title"], cause["severity"], cause["hint"]) == (title, level, stall.hint)
+    assert "/data/b" in cause["detail"]
+    assert not any(finding.hint.startswith("start the broker,") for finding in judge(view))
 
 
 def with_full_brokers(brokers, size_mib):
