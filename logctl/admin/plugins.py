@@ -217,7 +217,9 @@ def group_prefixes() -> tuple[str, ...]:
 
 
 def needs_broker(command: str, *, has_topic: bool) -> bool:
-    """Return whether a command, such as 'topic list', needs a broker. Others use only a service or an object store."""
+    """Return whether a command, such as 'topic list', needs a broker. Others use a service, a store or local files."""
+    if command == "cluster quorum-recover":
+        return False
     if command in ("tier list", "tier restore"):
         return has_topic
     noun, _, verb = command.partition(" ")

@@ -27,6 +27,7 @@ EXCUSED = {
     "node stop": OF_THIS_MACHINE + "tests/interop/cli/test_up_apache.py, test_up_several.py",
     "node join": OF_THIS_MACHINE + "tests/integration/cli/test_node_joining.py",
     "node format": OF_THIS_MACHINE + "tests/integration/cli/test_node.py",
+    "cluster quorum-recover": OF_THIS_MACHINE + "tests/unit/local/test_quorum_recovery.py",
     "node status": OF_THIS_MACHINE + "tests/integration/cli/test_node.py",
     **dict.fromkeys(
         ("node ssh-check", "node exec", "node logs", "node install"),

@@ -389,9 +389,12 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         target = target._replace(bootstrap=named.bootstrap, context=named.context)
     bootstrap = target.bootstrap
     if data is not None and not (bootstrap or target.context or target.command_config or target.properties):
+        from logctl.local.known_folders import ports_of
         from logctl.local.local_nodes import addresses_in
 
         bootstrap = ",".join(addresses_in(Path(data).absolute()))
+        if not bootstrap and common["broker_optional"]:
+            bootstrap = ",".join(f"127.0.0.1:{port}" for port in ports_of(Path(data).absolute()))
         if not bootstrap:
             hint = "start a node with `logctl up`, or name a cluster with -b"
             raise UsageError(f"no broker runs in the data folder {data}", hint)

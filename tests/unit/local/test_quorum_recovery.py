@@ -55,8 +55,7 @@ class Node:
         return line
 
     def recover(self, *more, env=None):
-        words = "cluster", "quorum-recover", "--config", str(self.config), *more
-        return run_in_process(*words, bootstrap=f"127.0.0.1:{self.port}", env=env)
+        return run_in_process("cluster", "quorum-recover", "--config", str(self.config), *more, env=env)
 
 
 @pytest.fixture

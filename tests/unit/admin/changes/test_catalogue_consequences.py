@@ -17,6 +17,7 @@ WITHOUT_CONSEQUENCES = {
     "compact restore": "it puts back the cleaner's settings that an interrupted trigger left",
     "audit close": "it changes only the journal; its plan warns of the settings that the work has left",
     "node start": "it interrupts no client, and no broker may be running to be asked",
+    "cluster quorum-recover": "no broker runs; its plan warns of the metadata and the records that may be lost",
     "connector resume": "the connector continues from its offsets",
     "connector log-level": "it changes only what workers log",
     "schema register": "it adds a version, and the planner refuses an incompatible one",
