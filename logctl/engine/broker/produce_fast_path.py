@@ -13,6 +13,9 @@ frame of its answer; `append` finds the replica with one dictionary look-up and 
 whole, so a request with anything unusual in it (tagged fields, a second topic) simply isn't found. A transactional
 batch needs a prefix that was learnt from such a batch, and a transaction that is open in the log, and so verified.
 
+Permissions are given for topics. So a prefix that differs from a known prefix only in the partition gets its entry
+without the general handler, unless the connection has a refused batch to compare (`refused_batches.py`).
+
 Where the prefix ends is computed from the one thing that varies in it, the length of the topic's name. A prefix with a
 topic id has none; there `varying` points at the header's count of tagged fields, which is 0 in all prefixes learnt.
 
@@ -34,7 +37,7 @@ from struct import Struct
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.client_table import Meter
-from logctl.engine.broker.partitions.delayed_produce import DelayedResponse
+from logctl.engine.broker.partitions.delayed_produce import DelayedResponse, Refuse
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import MalformedMessage, uvarint, uvarint_bytes
@@ -68,9 +71,7 @@ _PRODUCER: Final = Struct(">43xqh")  # id and epoch in the header of a batch
 _BATCH_BYTES_MIN: Final = 61
 _TRANSACTIONAL: Final = 0x10
 _EMPTY_TAGS: Final = b"\0\0\0"  # of the partition, the topic and the request
-
-Refuse = Callable[[int, WireError], bytes]
-"""See `AfterReplication`."""
+_PARTITION_BYTES: Final = 4
 
 
 class ProducePathEntry:
@@ -104,6 +105,14 @@ class ProducePathEntry:
         self.tail = tail
         self.pack = layout.pack
         self.size = layout.size - 4
+
+    def for_replica(self, replica: Replica) -> ProducePathEntry:
+        """Return the entry for another partition of the same topic."""
+        head = self.head[:-_PARTITION_BYTES] + _INT32.pack(replica.partition)
+        entry = ProducePathEntry(replica, self.acks, self.flexible, head, self.tail)
+        entry.meter = self.meter
+        entry.timeout_ms, entry.is_transactional, entry.refuse = self.timeout_ms, self.is_transactional, self.refuse
+        return entry
 
     def continues_transaction(self, view: memoryview, position: int) -> bool:
         """Whether the batch at `position` belongs to a transaction that is open in the log. Raises WireError."""
@@ -155,7 +164,7 @@ class DelayedSingleProduce(DelayedResponse):
         if self._error is None:
             return [self._answer]
         assert self._entry.refuse is not None
-        return [self._entry.refuse(self._correlation_id, self._error)]
+        return [self._entry.refuse(self._correlation_id, self._entry.replica.partition, self._error)]
 
 
 @lru_cache
@@ -177,17 +186,30 @@ def throttle_last(answers: list[Any], doubts: list[Any], throttle_ms: int) -> No
 
 
 class ProducePath:
-    """The prefixes one connection has used lately, with one client id."""
+    """The prefixes one connection has used lately, with one client id.
+    `find_replica` takes a topic id and a partition."""
 
-    __slots__ = ("_entries", "_fixed_bytes", "_tidy_at", "_varying", "_versions", "client_id")
+    __slots__ = (
+        "_by_topic",
+        "_entries",
+        "_find_replica",
+        "_fixed_bytes",
+        "_tidy_at",
+        "_varying",
+        "_versions",
+        "client_id",
+    )
 
-    def __init__(self) -> None:
+    def __init__(self, find_replica: Callable[[bytes, int], Replica | None]) -> None:
+        self._find_replica = find_replica
         self.client_id: str | None = None
         self.forget()
 
     def forget(self) -> None:
         """Send everything through the general handler again: what the connection may do has changed."""
         self._entries: dict[bytes, ProducePathEntry] = {}
+        self._by_topic: dict[bytes, ProducePathEntry] = {}
+        """An entry for each prefix without its partition."""
         self._tidy_at = _TIDY_FROM
         self._versions = -1
         self._fixed_bytes = self._varying = 0
@@ -195,7 +217,7 @@ class ProducePath:
     def append(
         self, view: memoryview, start: int, stop: int, now_ms: int, answers: list[Any], doubts: list[Any]
     ) -> int:
-        """Handle the frame in view[start:stop] if its prefix is known: GENERAL, ANSWERED, WAITS or OWES.
+        """Handle the frame in view[start:stop] if its prefix is known: GENERAL, ANSWERED, WAITS or DELAYED.
 
         The answer (nothing for acks=0) and its doubt are added to the lists. A further call would cost several percent.
         """
@@ -204,7 +226,8 @@ class ProducePath:
             return GENERAL
         try:
             position = start + self._fixed_bytes + view[start + self._varying]
-            entry = self._entries.get(view[start + 8 : position].tobytes())
+            prefix = view[start + 8 : position].tobytes()
+            entry = self._entries.get(prefix) or self._derive(prefix)
             if entry is None:
                 return GENERAL
             if entry.flexible:
@@ -253,6 +276,14 @@ class ProducePath:
         answers.append(answer)
         return WAITS if acks == -1 and replica.durable else ANSWERED
 
+    def _derive(self, prefix: bytes) -> ProducePathEntry | None:
+        """Add and return the entry for a new partition of a known topic, if this node has a replica."""
+        known = self._by_topic.get(prefix[:-_PARTITION_BYTES])
+        if known is None or len(self._entries) >= _ENTRIES_MAX:
+            return None
+        replica = self._find_replica(known.replica.topic_id, *_INT32.unpack(prefix[-_PARTITION_BYTES:]))
+        return None if replica is None else self._entries.setdefault(prefix, known.for_replica(replica))
+
     def learn(
         self, frame: memoryview, request: Request[ProduceRequest], replica: Replica, refuse: Refuse | None = None
     ) -> None:
@@ -279,7 +310,7 @@ class ProducePath:
         layout = _INT32.unpack(key)[0], fixed, varying
         known = self._versions, self._fixed_bytes, self._varying
         if layout != known or request.client_id != self.client_id or len(self._entries) >= _ENTRIES_MAX:
-            self._entries = {}
+            self.forget()
             self.client_id = request.client_id
             self._versions, self._fixed_bytes, self._varying = layout
         if len(self._entries) >= self._tidy_at:
@@ -290,10 +321,12 @@ class ProducePath:
         if request.peer.client is not None:
             entry.meter = request.peer.client.produced[replica.topic]
         entry.is_transactional = bool(request.body.topic_data[0].partition_data[0].records[22] & _TRANSACTIONAL)
+        if not request.peer.refused_batches.refusals:
+            self._by_topic[prefix[:-_PARTITION_BYTES]] = entry
 
     def _drop_deleted(self) -> None:
-        gone = errors.UNKNOWN_TOPIC_OR_PARTITION
-        self._entries = {prefix: entry for prefix, entry in self._entries.items() if entry.replica.refusal != gone}
+        self._entries = {prefix: entry for prefix, entry in self._entries.items() if not entry.replica.removed}
+        self._by_topic = {prefix: entry for prefix, entry in self._by_topic.items() if not entry.replica.removed}
         self._tidy_at = max(_TIDY_FROM, 2 * len(self._entries))
 
 

@@ -103,7 +103,7 @@ class Connection:
         self.receive: Callable[[memoryview], int] = sock.recv_into
         self.transmit: Callable[[socket.socket, list[Any]], int] = sender.transmit
         self.peer = peer
-        self.path = ProducePath()
+        self.path = ProducePath(server.broker.replicas.get_by_id)
         self.commits: CommitPath | None = None
         self.heartbeat: KnownHeartbeat | None = None
         self.own: memoryview | None = None

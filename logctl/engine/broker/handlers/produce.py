@@ -20,14 +20,14 @@ request time, which counts only the handler's call.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partition_lookup import leader_of, replica_of, topic_name
-from logctl.engine.broker.partitions.delayed_produce import AfterReplication, DelayedProduce
+from logctl.engine.broker.partitions.delayed_produce import AfterReplication, DelayedProduce, Refuse
 from logctl.engine.broker.partitions.pending_writes import AfterAppend, Lost
 from logctl.engine.broker.partitions.purgatory import PortionedOperation
 from logctl.engine.broker.partitions.replica import Replica
@@ -289,16 +289,16 @@ def _add_delayed(
     return AfterReplication(delayed, only, None if only is None else _refuse(broker, request))
 
 
-def _refuse(broker: Broker, request: Request[ProduceRequest]) -> Callable[[int, WireError], bytes]:
+def _refuse(broker: Broker, request: Request[ProduceRequest]) -> Refuse:
     """How requests like this one, with one batch each, are answered when it turns out later that it failed."""
-    topic, data = request.body.topic_data[0], request.body.topic_data[0].partition_data[0]
+    topic = request.body.topic_data[0]
     name = topic_name(broker.metadata.image, topic.name, topic.topic_id)  # now: it may be deleted when that is asked
-    index, place = data.index, TopicProduceData(topic.name, topic.topic_id)
+    place = TopicProduceData(topic.name, topic.topic_id)
     like: Request[Any] = Request(
         request.api_key, request.version, 0, request.client_id, None, request.peer, request.received_ms
     )  # without the batch, which lies in a buffer that is used again
 
-    def refuse(correlation_id: int, error: WireError) -> bytes:
+    def refuse(correlation_id: int, index: int, error: WireError) -> bytes:
         answer = _with_leader(broker, like, name, _failed(index, error))
         response = _response(broker, like, [(place, [answer])])
         return b"".join(answer_parts(replace(like, correlation_id=correlation_id), response))

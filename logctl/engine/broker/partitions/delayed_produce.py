@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 
 Key = tuple[int, int]
 """(place of the topic in the request, place of the partition in the topic)."""
+Refuse = Callable[[int, int, WireError], bytes]
+"""Returns the frame of an error response, given the correlation id and the partition."""
 _LATE: Final = "Not all in-sync replicas have the batch yet; it may still be committed"
 
 
@@ -103,11 +105,11 @@ class DelayedProduce(DelayedResponse):
 @dataclass(frozen=True, slots=True)
 class AfterReplication:
     """The response to a produce request that waits for other replicas. `only` is the replica when there was one batch
-    for one partition and it was appended; `refuse(correlation_id, error)` is the frame of an error response then."""
+    for one partition and it was appended; `refuse` is then for all such requests to its topic."""
 
     delayed: DelayedResponse
     only: Replica | None
-    refuse: Callable[[int, WireError], bytes] | None
+    refuse: Refuse | None
 
 
 class PendingBatches:

@@ -166,7 +166,7 @@ RECORDS = st.one_of(
 def test_a_batch_is_stored_and_answered_alike_however_often_its_like_was_sent(
     rooms: Any, version: int, client_id: str | None, acks: int, partitions: Any, records: Any, tags: bytes
 ) -> None:
-    fast, general = Writer(rooms[0], ProducePath()), Writer(rooms[1], None)
+    fast, general = Writer(rooms[0], ProducePath(rooms[0].broker.replicas.get_by_id)), Writer(rooms[1], None)
     topic_id = rooms[0].metadata.image.topics["orders"].topic_id
     for one in records:
         topics = [

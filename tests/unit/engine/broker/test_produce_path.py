@@ -40,9 +40,9 @@ def frame(
     return memoryview(bytearray(request_frame(0, version, number, client_id, body)[4:]))
 
 
-def generally(room: InMemoryBroker, path: ProducePath, data: memoryview) -> bytes:
+def generally(room: InMemoryBroker, path: ProducePath, data: memoryview, peer: Peer = PEER) -> bytes:
     """Through the general handler, from which the path learns; the answer's bytes."""
-    request = read_request(data, PEER, NOW_MS)
+    request = read_request(data, peer, NOW_MS)
     answer = room.broker.handle(request, NOW_MS)
     if answer.only is not None:
         path.learn(data, request, answer.only)
@@ -78,7 +78,7 @@ def test_the_short_way_answers_the_same_bytes(
 ) -> None:
     if topic != "orders":
         room.create(topic)
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     options = {"topic": topic, "client_id": client_id}
     generally(room, path, frame(room, version, batch(b"0"), **options))
     for size in (1, 100, 20_000):
@@ -95,7 +95,7 @@ def test_the_short_way_answers_the_same_bytes(
 def test_acks_decide_whether_and_when_it_is_answered(
     room: InMemoryBroker, version: int, acks: int, handled: int
 ) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, version, batch(b"0"), acks=acks))
     said, answer, doubt = quickly(room, path, frame(room, version, batch(b"1"), acks=acks))
     assert said == handled
@@ -106,7 +106,7 @@ def test_acks_decide_whether_and_when_it_is_answered(
 def test_a_connection_may_use_many_topics_partitions_and_acks_in_turn(room: InMemoryBroker) -> None:
     for topic in ("a", "bb", "ccc"):
         room.create(topic, partitions=3)
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     kinds = [(topic, partition, acks) for topic in ("a", "bb", "ccc") for partition in range(3) for acks in (-1, 1)]
     for turn in range(2):
         for topic, partition, acks in kinds:
@@ -118,8 +118,30 @@ def test_a_connection_may_use_many_topics_partitions_and_acks_in_turn(room: InMe
                 assert room.replica(topic, partition).log.end_offset in (3, 4)
 
 
+@pytest.mark.parametrize("version", QUICK_VERSIONS)
+def test_the_first_request_to_another_partition_of_a_known_topic_takes_the_fast_path(room, version):
+    path = ProducePath(room.broker.replicas.get_by_id)
+    generally(room, path, frame(room, version, batch(b"0")))
+    handled, answer, doubt = quickly(room, path, frame(room, version, batch(b"1", b"2"), partition=1))
+    assert (handled, read(answer, version).index, read(answer, version).base_offset) == (WAITS, 1, 0)
+    assert doubt.replica is room.replica("orders", 1)
+    assert [room.replica("orders", partition).log.end_offset for partition in (0, 1)] == [1, 2]
+    path.forget()
+    assert quickly(room, path, frame(room, version, batch(b"3"), partition=1))[0] == GENERAL
+
+
+def test_a_batch_behind_a_refused_batch_is_not_appended_because_its_topic_is_known(room):
+    path, peer = ProducePath(room.broker.replicas.get_by_id), Peer(2, "127.0.0.1", 5001)
+    first, second = (batch(b"v", producer_id=4, producer_epoch=0, base_sequence=number) for number in (0, 1))
+    room.change("orders", leader=2, leader_epoch=1)
+    assert read(generally(room, path, frame(room, 9, first), peer), 9).error_code == errors.NOT_LEADER_OR_FOLLOWER
+    room.change("orders", leader=NODE, leader_epoch=2)
+    generally(room, path, frame(room, 9, batch(b"0"), partition=1), peer)
+    assert quickly(room, path, frame(room, 9, second))[0] == GENERAL
+
+
 def test_another_version_is_learnt_anew(room: InMemoryBroker) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, 9, batch(b"0")))
     assert quickly(room, path, frame(room, 10, batch(b"1")))[0] == GENERAL
     generally(room, path, frame(room, 10, batch(b"1")))
@@ -127,7 +149,7 @@ def test_another_version_is_learnt_anew(room: InMemoryBroker) -> None:
 
 
 def test_an_idempotent_producer_is_checked_on_the_short_way_too(room: InMemoryBroker) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
 
     def numbered(sequence: int) -> memoryview:
         return frame(room, 9, batch(b"v", producer_id=4, producer_epoch=0, base_sequence=sequence))
@@ -154,7 +176,8 @@ def tagged(data: memoryview) -> memoryview:
     [
         lambda room: spoil(frame(room, 9, batch(b"v" * 50))),
         lambda room: tagged(frame(room, 9, batch(b"v"))),
-        lambda room: frame(room, 9, batch(b"v"), partition=1),
+        lambda room: frame(room, 9, batch(b"v"), partition=2),
+        lambda room: frame(room, 9, batch(b"v"), partition=-1),
         lambda room: frame(room, 9, batch(b"v"), timeout_ms=1001),
         lambda room: frame(room, 9, batch(b"v"), transactional_id="tx"),
         lambda room: frame(room, 9, batch(b"v"), client_id="other"),
@@ -168,7 +191,7 @@ def tagged(data: memoryview) -> memoryview:
     ],
 )
 def test_anything_unusual_is_left_to_the_general_handler(room: InMemoryBroker, odd: Any) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, 9, batch(b"0")))
     assert quickly(room, path, odd(room))[0] == GENERAL
     assert room.replica("orders").log.end_offset == 1
@@ -185,14 +208,14 @@ def test_anything_unusual_is_left_to_the_general_handler(room: InMemoryBroker, o
     ],
 )
 def test_what_happens_to_a_partition_closes_the_short_way_to_it(room: InMemoryBroker, happens: Any) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, 9, batch(b"0")))
     happens(room)
     assert quickly(room, path, frame(room, 9, batch(b"1")))[0] == GENERAL
 
 
 def test_a_topic_deleted_and_created_again_is_learnt_anew(room: InMemoryBroker) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, 9, batch(b"0")))
     room.delete("orders")
     room.create("orders")
@@ -204,7 +227,7 @@ def test_a_topic_deleted_and_created_again_is_learnt_anew(room: InMemoryBroker) 
 
 def test_what_was_refused_is_not_learnt(room: InMemoryBroker) -> None:
     room.create("__consumer_offsets")
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     for topic in ("__consumer_offsets", "nowhere"):
         generally(room, path, frame(room, 9, batch(b"0"), topic=topic))
         assert quickly(room, path, frame(room, 9, batch(b"0"), topic=topic))[0] == GENERAL
@@ -212,7 +235,7 @@ def test_what_was_refused_is_not_learnt(room: InMemoryBroker) -> None:
 
 @pytest.mark.parametrize("version", QUICK_VERSIONS)
 def test_a_lost_append_is_answered_with_a_storage_error(room: InMemoryBroker, version: int) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, version, batch(b"0")))
     _, answer, doubt = quickly(room, path, frame(room, version, batch(b"1"), number=99))
     assert doubt.instead(answer, lambda replica: False) == answer
@@ -223,14 +246,14 @@ def test_a_lost_append_is_answered_with_a_storage_error(room: InMemoryBroker, ve
 
 
 def test_a_lost_append_without_an_answer_closes_the_connection(room: InMemoryBroker) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, 9, batch(b"0"), acks=0))
     _, answer, doubt = quickly(room, path, frame(room, 9, batch(b"1"), acks=0))
     assert doubt.instead(answer, lambda replica: True) is None
 
 
 def test_what_a_connection_may_do_can_be_forgotten(room: InMemoryBroker) -> None:
-    path = ProducePath()
+    path = ProducePath(room.broker.replicas.get_by_id)
     generally(room, path, frame(room, 9, batch(b"0")))
     path.forget()
     assert quickly(room, path, frame(room, 9, batch(b"1")))[0] == GENERAL

@@ -88,7 +88,7 @@ def test_a_slow_coordinator_gets_more_time_until_it_is_quick_again(node, coordin
 
 @pytest.mark.parametrize("version", [7, 11])
 def test_the_short_path_takes_batches_of_an_open_transaction_only(node, version):
-    identity, path = node.producer.init().identity, ProducePath()
+    identity, path = node.producer.init().identity, ProducePath(node.broker.replicas.get_by_id)
 
     def frame(sequence):
         return memoryview(bytearray(node.frame(node.producer.produce_request(identity, 0, sequence=sequence), version)))
