@@ -25,11 +25,11 @@ else of the smallest that has lived for two minutes and is smaller than itself.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.partitions.purgatory import DelayedOperation, DelayedOperationPurgatory, Watcher
+from logctl.engine.broker.partitions.traffic import FetchCounts
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import ZERO_UUID
@@ -135,10 +135,10 @@ class FetchSession:
         "by_id",
         "created_ms",
         "epoch",
+        "fetch_counts",
         "follower",
         "metadata_offset",
         "parked",
-        "partition_counts",
         "read_all_ms",
         "restless",
         "session_id",
@@ -154,8 +154,7 @@ class FetchSession:
         self.wakes_on_mark = follower == _CLIENT
         self.by_id = by_id
         self.wanted = wanted
-        self.partition_counts = Counter(topic for topic, _ in wanted)
-        """By the topic's name or id."""
+        self.fetch_counts = FetchCounts(topic for topic, _ in wanted)
         self.follower = follower
         self.broker_epoch = broker_epoch
         self.restless = dict(wanted)
@@ -174,7 +173,7 @@ class FetchSession:
             for asked in topic.partitions:
                 known = self.wanted.get((topic_key, asked.partition))
                 if known is None:
-                    self.partition_counts[topic_key] += 1
+                    self.fetch_counts.change(topic_key, 1)
                     known = self.wanted[topic_key, asked.partition] = CachedPartition(
                         topic.topic, topic.topic_id, asked
                     )
@@ -187,9 +186,7 @@ class FetchSession:
         for key in _forgotten(body) if body.forgotten_topics_data else ():
             known = self.wanted.pop(key, None)
             if known is not None:
-                self.partition_counts[key[0]] -= 1
-                if not self.partition_counts[key[0]]:
-                    del self.partition_counts[key[0]]
+                self.fetch_counts.change(key[0], -1)
                 self.restless.pop(key, None)
                 known.unwatch()
         if self.follower != _CLIENT:

@@ -97,7 +97,7 @@ def of_partitions(replicas: ReplicaManager, image: Image, traffic: TrafficByTopi
         ),
     ):
         yield Family(f"kafka_server_replicamanager_{name}", "gauge", text).add(value)
-    yield from _of_topics(topics, traffic)
+    yield from _of_topics(topics, image, traffic)
 
 
 def _lacks_replica(replica: Replica, image: Image) -> bool:
@@ -120,7 +120,7 @@ def _size_bytes(replicas: ReplicaManager, replica: Replica) -> int | None:
     return replica.closed_bytes
 
 
-def _of_topics(topics: dict[str, bytes], traffic: TrafficByTopic) -> Iterator[Family | None]:
+def _of_topics(topics: dict[str, bytes], image: Image, traffic: TrafficByTopic) -> Iterator[Family | None]:
     """Every topic with a replica here has its series from the start, so that the first records show in a rate."""
     families = {
         field: Family(f"kafka_server_brokertopicmetrics_{name}_total", "counter", text, ("topic",))
@@ -129,6 +129,7 @@ def _of_topics(topics: dict[str, bytes], traffic: TrafficByTopic) -> Iterator[Fa
     unused = TopicTraffic()
     for names in _chunks(list(topics)):
         labels = [f'{{topic="{name}"}}' for name in names]
+        traffic.collect(image)
         counters = [traffic.get(topics[name], unused) for name in names]
         for field, family in families.items():
             family.add_column(labels, list(map(attrgetter(field), counters)))
