@@ -86,9 +86,11 @@ class ProduceOutcome:
     """What became of one partition. `replica` is where its batch was appended, None when it was refused."""
 
     answer: PartitionProduceResponse
-    replica: Replica | None
-    waits: bool
+    replica: Replica | None = None
     last_offset: int = -1
+
+
+Outcomes = list[tuple[TopicProduceData, list[ProduceOutcome]]]
 
 
 def handle(broker: Broker, request: Request[ProduceRequest], now_ms: int) -> Answer:
@@ -111,30 +113,34 @@ def handle(broker: Broker, request: Request[ProduceRequest], now_ms: int) -> Ans
     return _answer(broker, request, _produce_all(broker, request, check, now_ms), now_ms)
 
 
-def _answer(
-    broker: Broker,
-    request: Request[ProduceRequest],
-    outcomes: list[tuple[TopicProduceData, list[ProduceOutcome]]],
-    now_ms: int,
-) -> Answer:
-    body = request.body
-    flat = [outcome for _, several in outcomes for outcome in several]
-    if body.acks == -1 and any(one.replica is not None and one.replica.is_shared for one in flat):
-        return _add_delayed(broker, request, outcomes, now_ms)
-    response = _response(broker, request, [(topic, [one.answer for one in several]) for topic, several in outcomes])
-    if body.acks == 0:
-        return _unanswered(broker, request, flat)
+def _answer(broker: Broker, request: Request[ProduceRequest], outcomes: Outcomes, now_ms: int) -> Answer:
+    acks, waits, all_appended = request.body.acks, False, True
+    topics = []
+    for topic, several in outcomes:
+        answers: list[PartitionProduceResponse] = []
+        topics.append(TopicProduceResponse(topic.name, topic.topic_id, answers))
+        for outcome in several:
+            answers.append(outcome.answer)
+            if outcome.replica is None:
+                all_appended = False
+            elif acks == -1 and outcome.replica.is_shared:
+                return _add_delayed(broker, request, outcomes, now_ms)
+            else:
+                waits = waits or outcome.replica.must_wait(acks, outcome.last_offset)
+    if acks == 0:
+        return _unanswered(broker, request, outcomes)
 
     def without(lost: Lost) -> ProduceResponse:
         corrected = [(topic, [_unless_lost(one, lost) for one in several]) for topic, several in outcomes]
         return _response(broker, request, corrected)
 
-    return AfterAppend(response, any(one.waits for one in flat), without, _only(flat))
+    response = ProduceResponse(topics)
+    if not all_appended:
+        response.node_endpoints = _endpoints(broker, request, response)
+    return AfterAppend(response, waits, without, _only(outcomes))
 
 
-def _produce_all(
-    broker: Broker, request: Request[ProduceRequest], check: ProduceCheck | None, now_ms: int
-) -> list[tuple[TopicProduceData, list[ProduceOutcome]]]:
+def _produce_all(broker: Broker, request: Request[ProduceRequest], check: ProduceCheck | None, now_ms: int) -> Outcomes:
     return [(topic, _produce_topic(broker, request, topic, check, now_ms)) for topic in request.body.topic_data]
 
 
@@ -142,21 +148,27 @@ def _produce_topic(
     broker: Broker, request: Request[ProduceRequest], topic: TopicProduceData, check: ProduceCheck | None, now_ms: int
 ) -> list[ProduceOutcome]:
     """Append a topic's batches. Once a batch was appended, the topic's checks are not repeated for usual batches."""
-    outcomes, name, refused_batches = [], "", request.peer.refused_batches
+    outcomes, checked_id, refused_batches = [], b"", request.peer.refused_batches
     for data in topic.partition_data:
-        replica = broker.replicas.get(name, data.index) if name else None
+        replica = broker.replicas.get_by_id(checked_id, data.index) if checked_id else None
         if replica is not None and data.records and not _attributes(data.records) & TRANSACTIONAL:
             outcome = _append(broker, request, replica, data, now_ms)
-            if outcome.replica is None:
-                refused_batches.record(
-                    (topic.name, topic.topic_id, data.index), data.records, outcome.answer.error_code
-                )
         else:
-            outcome = _produce(broker, request, topic, data, check, now_ms)
-        is_usual = request.version >= _ZSTD_FROM and not refused_batches.refusals
-        name = outcome.replica.topic if is_usual and outcome.replica is not None else ""
+            outcome = _check_and_append(broker, request, topic, data, check, now_ms)
+            if outcome.replica is not None and request.version >= _ZSTD_FROM and not refused_batches.refusals:
+                checked_id = outcome.replica.topic_id
+        if outcome.replica is None:
+            checked_id = b""
+            _note_refusal(request, topic, data, outcome)
         outcomes.append(outcome)
     return outcomes
+
+
+def _note_refusal(
+    request: Request[ProduceRequest], topic: TopicProduceData, data: PartitionProduceData, outcome: ProduceOutcome
+) -> None:
+    partition = topic.name, topic.topic_id, data.index
+    request.peer.refused_batches.record(partition, data.records, outcome.answer.error_code)
 
 
 def _exceeds_a_portion(broker: Broker, body: ProduceRequest) -> bool:
@@ -168,13 +180,13 @@ def _exceeds_a_portion(broker: Broker, body: ProduceRequest) -> bool:
 
 def _cost(broker: Broker, topic: TopicProduceData, data: PartitionProduceData) -> int:
     """The share of a portion that this batch takes."""
-    replica = broker.replicas.get(topic.name, data.index) or broker.replicas.get_by_id(topic.topic_id, data.index)
+    replica = broker.replicas.get_by_id(topic.topic_id, data.index) or broker.replicas.get(topic.name, data.index)
     return 1 if replica is None or (replica.awake and replica.log.active.exists) else _FIRST_APPEND
 
 
 def _produce_in_portions(broker: Broker, request: Request[ProduceRequest]) -> Iterator[None]:
     """Append a portion in each step. The last step responds, when all batches are written."""
-    outcomes: list[tuple[TopicProduceData, list[ProduceOutcome]]] = []
+    outcomes: Outcomes = []
     appended: list[tuple[list[ProduceOutcome], int, int, int]] = []
     spent, now_ms = 0, broker.clock()
     for topic in request.body.topic_data:
@@ -184,16 +196,18 @@ def _produce_in_portions(broker: Broker, request: Request[ProduceRequest]) -> It
                 yield
                 spent, now_ms = 0, broker.clock()
             spent += _cost(broker, topic, data)
-            several.append(_produce(broker, request, topic, data, None, now_ms))
+            several.append(_check_and_append(broker, request, topic, data, None, now_ms))
             if (replica := several[-1].replica) is not None:
                 appended.append((several, len(several) - 1, replica.leader_epoch, replica.discard_count))
+            else:
+                _note_refusal(request, topic, data, several[-1])
     staged = broker.appends.staged
     while staged and staged is broker.appends.staged:  # a write replaces the list
         yield
     for several, number, leader_epoch, discard_count in appended:
         outcome = several[number]
         if code := _error_since_append(outcome, request.body.acks, leader_epoch, discard_count):
-            several[number] = ProduceOutcome(_kept(broker, request, outcome, WireError(code)), None, waits=False)
+            several[number] = ProduceOutcome(_kept(broker, request, outcome, WireError(code)))
     broker.reply(request, _answer(broker, request, outcomes, broker.clock()))
 
 
@@ -260,12 +274,7 @@ def _check_transactional(broker: Broker, request: Request[ProduceRequest]) -> No
         raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
 
 
-def _add_delayed(
-    broker: Broker,
-    request: Request[ProduceRequest],
-    outcomes: list[tuple[TopicProduceData, list[ProduceOutcome]]],
-    now_ms: int,
-) -> AfterReplication:
+def _add_delayed(broker: Broker, request: Request[ProduceRequest], outcomes: Outcomes, now_ms: int) -> AfterReplication:
     """Some of the batches are copied by others: the answer waits for them."""
 
     def make(broken: Mapping[tuple[int, int], WireError]) -> list[Any]:
@@ -285,7 +294,7 @@ def _add_delayed(
             if outcome.replica is not None
         ]
     )
-    only = _only([one for _, several in outcomes for one in several])
+    only = _only(outcomes)
     return AfterReplication(delayed, only, None if only is None else _refuse(broker, request))
 
 
@@ -326,7 +335,7 @@ def refused(request: Request[ProduceRequest], error: WireError) -> ProduceRespon
     )
 
 
-def _produce(
+def _check_and_append(
     broker: Broker,
     request: Request[ProduceRequest],
     topic: TopicProduceData,
@@ -335,24 +344,19 @@ def _produce(
     now_ms: int,
 ) -> ProduceOutcome:
     name = topic.name
-    partition, refused_batches = (name, topic.topic_id, data.index), request.peer.refused_batches
     try:
         name = topic_name(broker.metadata.image, topic.name, topic.topic_id)
         replica = _replica_for(broker, request, name, data.index)
         _check_batch(request.version, data.records)
-        refused_batches.check(partition, data.records)
+        request.peer.refused_batches.check((topic.name, topic.topic_id, data.index), data.records)
         if _attributes(data.records) & TRANSACTIONAL:
             if check is None:
                 raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
             replica.check_serving()
             check.admit(replica, data.records)
     except WireError as error:
-        outcome = ProduceOutcome(_with_leader(broker, request, name, _failed(data.index, error)), None, waits=False)
-    else:
-        outcome = _append(broker, request, replica, data, now_ms)
-    if outcome.replica is None:
-        refused_batches.record(partition, data.records, outcome.answer.error_code)
-    return outcome
+        return ProduceOutcome(_with_leader(broker, request, name, _failed(data.index, error)))
+    return _append(broker, request, replica, data, now_ms)
 
 
 def _append(
@@ -364,20 +368,18 @@ def _append(
         appended = replica.append(data.records, request.body.acks, now_ms)
     except DiskFault as fault:
         _count_unappended(broker, replica, errors.KAFKA_STORAGE_ERROR)
-        return ProduceOutcome(
-            _failed(data.index, WireError(errors.KAFKA_STORAGE_ERROR, fault.message)), None, waits=False
-        )
+        return ProduceOutcome(_failed(data.index, WireError(errors.KAFKA_STORAGE_ERROR, fault.message)))
     except WireError as error:
         _count_unappended(broker, replica, error.code)
         answer = _with_leader(broker, request, replica.topic, _failed(data.index, error))
         if error.code not in _SAYS_NOTHING_OF_THE_LOG and _is_one_batch(data.records):
             answer.log_start_offset = replica.log.start_offset
-        return ProduceOutcome(answer, None, waits=False)
+        return ProduceOutcome(answer)
     if appended.duplicate:
         _count_unappended(broker, replica, errors.NONE)
     base_offset, last_offset, time_ms, start_offset, _ = appended
     answer = PartitionProduceResponse(data.index, errors.NONE, base_offset, time_ms, start_offset, [], None, _NO_LEADER)
-    return ProduceOutcome(answer, replica, replica.must_wait(request.body.acks, last_offset), last_offset)
+    return ProduceOutcome(answer, replica, last_offset)
 
 
 def _count_unappended(broker: Broker, replica: Replica, code: int) -> None:
@@ -453,8 +455,7 @@ def _response(
     response = ProduceResponse(
         responses=[TopicProduceResponse(topic.name, topic.topic_id, several) for topic, several in answers]
     )
-    if request.version >= 10:
-        response.node_endpoints = _endpoints(broker, request, response)
+    response.node_endpoints = _endpoints(broker, request, response)
     return response
 
 
@@ -471,9 +472,10 @@ def _endpoints(broker: Broker, request: Request[ProduceRequest], response: Produ
     return list(named.values())
 
 
-def _unanswered(broker: Broker, request: Request[ProduceRequest], outcomes: list[ProduceOutcome]) -> Answer:
+def _unanswered(broker: Broker, request: Request[ProduceRequest], outcomes: Outcomes) -> Answer:
     """acks=0: there is no response, so an error closes the connection, as in Apache Kafka."""
-    for outcome in outcomes:
+    flat = [outcome for _, several in outcomes for outcome in several]
+    for outcome in flat:
         if outcome.replica is None:
             peer, why = request.peer, errors.describe(outcome.answer.error_code).name
             address = f"{peer.host}:{peer.port}"
@@ -481,7 +483,7 @@ def _unanswered(broker: Broker, request: Request[ProduceRequest], outcomes: list
                 "connection", f"Closed the connection of {address}: its produce request with acks=0 failed with {why}"
             )
             return None
-    replicas = [outcome.replica for outcome in outcomes]
+    replicas = [outcome.replica for outcome in flat]
 
     def without(lost: Lost) -> ProduceResponse | None:
         return None if any(lost(one) for one in replicas if one is not None) else ProduceResponse()
@@ -489,5 +491,7 @@ def _unanswered(broker: Broker, request: Request[ProduceRequest], outcomes: list
     return AfterAppend(None, waits=False, without=without, only=_only(outcomes))
 
 
-def _only(outcomes: list[ProduceOutcome]) -> Replica | None:
-    return outcomes[0].replica if len(outcomes) == 1 else None
+def _only(outcomes: Outcomes) -> Replica | None:
+    """Return the replica of a request with a single batch, if the batch was appended."""
+    several = outcomes[0][1] if len(outcomes) == 1 else []
+    return several[0].replica if len(several) == 1 else None

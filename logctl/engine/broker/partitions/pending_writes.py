@@ -26,7 +26,7 @@ Lost = Callable[["Replica"], bool]
 """Says of a replica whether what was appended to it lately did not survive."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class AfterAppend:
     """The answer to a produce request. `waits`: it leaves after the flush, else right after the write.
 
