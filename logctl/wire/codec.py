@@ -33,7 +33,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.wire.field_table import Array, Field, Fixed, Sized, StructType, Type
-from logctl.wire.primitives import MalformedMessage, uvarint, uvarint_bytes
+from logctl.wire.primitives import SMALL_UVARINTS, MalformedMessage, uvarint, uvarint_bytes
 
 if TYPE_CHECKING:
     from logctl.wire.schema import Reader, Writer
@@ -213,6 +213,7 @@ class _ReaderSource(_Source):
         made = self.fresh("a")
         count = self.length(wide=True)
         self.null_or_refuse(count, made, nullable, "array")
+        self.line(f"elif not {count}: {made} = []")
         with self.block("else:"):
             self.bounded(count, kind.element)
             if isinstance(kind.element, Fixed):
@@ -298,7 +299,8 @@ def compile_reader(cls: StructType, version: int, flexible: bool) -> Reader:
 class _WriterSource(_Source):
     def __init__(self, version: int, flexible: bool) -> None:
         super().__init__(version, flexible)
-        self.sink = "put"
+        self.space["SMALL"] = SMALL_UVARINTS
+        self.sink = "parts.append"
         self.run: list[tuple[str, str]] = []
 
     def put(self, expression: str) -> None:
@@ -312,8 +314,10 @@ class _WriterSource(_Source):
         if self.run:
             layout = struct.Struct(">" + "".join(code for code, _ in self.run))
             values = ", ".join(expression for _, expression in self.run)
+            is_zero = all(expression == "0" for _, expression in self.run)
             self.run = []
-            self.line(f"{self.sink}({self.refer(layout.pack, 'P')}({values}))")
+            packed = repr(bytes(layout.size)) if is_zero else f"{self.refer(layout.pack, 'P')}({values})"
+            self.line(f"{self.sink}({packed})")
 
     @contextmanager
     def block(self, opening: str) -> Iterator[None]:
@@ -359,7 +363,7 @@ class _WriterSource(_Source):
 
     def length(self, expression: str, wide: bool) -> None:
         if self.flexible:
-            self.put(f"uvarint_bytes({expression} + 1)")
+            self.put(f"SMALL[n] if (n := {expression} + 1) < 128 else uvarint_bytes(n)")
         else:
             self.fixed("i" if wide else "h", expression)
 
@@ -414,12 +418,15 @@ class _WriterSource(_Source):
     def tags(self, behind_tags: list[Field], value: str) -> None:
         found = self.fresh("t")
         self.flush()
-        self.line(f"{found} = []")
+        self.line(f"{found} = ()")
         for entry in sorted(behind_tags, key=lambda entry: entry.tag):
             self.one_tag(entry, value, found)
-        self.put(f"uvarint_bytes(len({found}))")
-        with self.block(f"for tag, data in {found}:"):
-            self.put("tag + uvarint_bytes(len(data)) + data")
+        with self.block(f"if {found}:"):
+            self.put(f"uvarint_bytes(len({found}))")
+            with self.block(f"for tag, data in {found}:"):
+                self.put("tag + uvarint_bytes(len(data)) + data")
+        with self.block("else:"):
+            self.fixed("B", "0")
 
     def one_tag(self, entry: Field, value: str, found: str) -> None:
         one, parts = self.fresh("o"), self.fresh("p")
@@ -430,7 +437,7 @@ class _WriterSource(_Source):
             self.tagged_value(entry.type, one, self.version in entry.nullable)
             self.flush()
             self.sink = outer
-            self.line(f"{found}.append((uvarint_bytes({entry.tag}), b''.join({parts})))")
+            self.line(f"{found} += ((uvarint_bytes({entry.tag}), b''.join({parts})),)")
 
     def differs(self, entry: Field, held: str) -> str:
         """An expression: is the value in `held` other than the field's default?"""
@@ -449,7 +456,7 @@ class _WriterSource(_Source):
 def compile_writer(cls: StructType, version: int, flexible: bool) -> Writer:
     """The function message -> list of parts for one version."""
     source = _WriterSource(version, flexible)
-    source.line("parts = []; put = parts.append")
+    source.line("parts = []")
     source.struct(cls, "m")
     source.flush()
     source.line("return parts")

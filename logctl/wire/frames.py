@@ -52,7 +52,7 @@ def read_request_header(buffer: Buffer, position: int = 0) -> tuple[RequestHeade
     if _has_tagged_fields(key, version):
         has_none = position < len(buffer) and not buffer[position]
         position = position + 1 if has_none else _skip_tagged_fields(buffer, position)
-    return RequestHeader(key, version, correlation_id, client_id), position
+    return tuple.__new__(RequestHeader, (key, version, correlation_id, client_id)), position
 
 
 @lru_cache(maxsize=256)
@@ -85,6 +85,12 @@ def request_parts(key: int, version: int, correlation_id: int, client_id: str | 
         head += b"\0"
     parts = body.encode_parts(version)
     return _joined(LENGTH.pack(len(head) + sum(map(len, parts))) + head, parts)
+
+
+def framed_whole(correlation_id: int, header_tail: bytes, parts: Sequence[Buffer]) -> bytes:
+    """Return a whole response with this encoded body, length and header included."""
+    body = b"".join(parts)
+    return _RESPONSE.pack(4 + len(header_tail) + len(body), correlation_id) + header_tail + body
 
 
 def framed(correlation_id: int, header_tail: bytes, parts: Sequence[Any]) -> list[Any]:

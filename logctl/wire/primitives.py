@@ -26,6 +26,8 @@ def uvarint(buffer: Buffer, position: int) -> tuple[int, int]:
         if byte < 0x80:
             return byte, position + 1
         value = byte & 0x7F
+        if (second := buffer[position + 1]) < 0x80:
+            return value + second * 0x80, position + 2
         for shift in (7, 14, 21, 28):
             position += 1
             byte = buffer[position]
@@ -39,13 +41,15 @@ def uvarint(buffer: Buffer, position: int) -> tuple[int, int]:
     raise MalformedMessage("a varint field exceeds 32 bits or runs past the end of the Kafka protocol message")
 
 
-_SMALL_UVARINTS: Final = tuple(bytes([n]) for n in range(128))
+SMALL_UVARINTS: Final = tuple(bytes([n]) for n in range(128))
 
 
 def uvarint_bytes(value: int) -> bytes:
     """The unsigned varint of a value from 0 to 2**32 - 1."""
     if value < 128:
-        return _SMALL_UVARINTS[value]
+        return SMALL_UVARINTS[value]
+    if value < 128 * 128:
+        return bytes((value & 0x7F | 0x80, value >> 7))
     out = bytearray()
     while value >= 128:
         out.append(value & 0x7F | 0x80)

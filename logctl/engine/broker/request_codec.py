@@ -8,10 +8,12 @@ from typing import Any, Final
 from logctl.engine.broker.request import Peer, Request
 from logctl.wire import errors
 from logctl.wire.api import API
-from logctl.wire.frames import framed, read_request_header
+from logctl.wire.frames import framed, framed_whole, read_request_header
 from logctl.wire.schema import Message, Reader, Writer
 
-_CHANGING: Final = memoryview, bytearray
+_WITH_FILE_RANGES: Final = (1, 59, 78)
+"""Fetch, FetchSnapshot and ShareFetch. Other responses are copied into one part, also because they may have slices of
+the receive buffer, which is used again after the tick."""
 
 
 def read_request(frame: memoryview, peer: Peer, now_ms: int) -> Request[Any]:
@@ -40,9 +42,9 @@ def answer_parts(request: Request[Any], response: Message) -> list[Any]:
         response.throttle_time_ms = request.throttle_ms
     kind: Any = type(response)
     header_tail, writer = _writer(request.api_key, kind, request.version)
-    parts = framed(request.correlation_id, header_tail, writer(response))
-    # A slice of the receive buffer must not be kept beyond the tick.
-    return [bytes(part) if type(part) in _CHANGING else part for part in parts]
+    if request.api_key not in _WITH_FILE_RANGES:
+        return [framed_whole(request.correlation_id, header_tail, writer(response))]
+    return framed(request.correlation_id, header_tail, writer(response))
 
 
 @lru_cache(maxsize=256)
