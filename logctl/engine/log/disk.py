@@ -275,13 +275,20 @@ class _ReadOnlyFile(RealFile):
             raise _fault("Writing to", self.path, error) from None
 
 
+def _without_access_times(fd: int) -> int:
+    """Keep reads from changing the file's inode, as every first read after an append would, also with relatime."""
+    with suppress(OSError):  # only the file's owner may ask for that
+        fcntl.fcntl(fd, fcntl.F_SETFL, getattr(os, "O_NOATIME", 0))
+    return fd
+
+
 class RealDisk:
     """The file systems of this machine."""
 
     def open(self, path: str, create: bool = False) -> File:
         flags = os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if create else 0)
         try:
-            return RealFile(with_reserve(path, 0, partial(os.open, path, flags, 0o600)), path)
+            return RealFile(_without_access_times(with_reserve(path, 0, partial(os.open, path, flags, 0o600))), path)
         except OSError as error:
             if error.errno in _NOT_WRITABLE and not create:
                 with suppress(OSError):
