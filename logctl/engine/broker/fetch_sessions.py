@@ -88,20 +88,23 @@ class CachedPartition(Watcher):
 
         An error comes without marks (-1), so that whatever follows it is news.
         """
-        news = bool(data.records) or data.error_code != 0 or data.diverging_epoch.epoch >= 0
-        news = news or data.preferred_read_replica >= 0
-        if data.high_watermark != self.high_watermark or data.log_start_offset != self.log_start_offset:
-            news = True
+        news = (
+            data.high_watermark != self.high_watermark
+            or data.log_start_offset != self.log_start_offset
+            or bool(data.records)
+            or data.error_code != 0
+            or data.diverging_epoch.epoch >= 0
+            or data.preferred_read_replica >= 0
+        )
         self.high_watermark = data.high_watermark
         self.log_start_offset = data.log_start_offset
         return news
 
     def watch(self, session: FetchSession, replica: Replica) -> None:
         """Learn of whatever moves this replica, for as long as the session lasts."""
-        if self.replica is not replica:
-            self.unwatch()
-            self.session, self.replica = session, replica
-            replica.watch(self)
+        self.unwatch()
+        self.session, self.replica = session, replica
+        replica.watch(self)
 
     def unwatch(self) -> None:
         """Also for a move that was noted in this tick and is reported at its end: the session must not take back a

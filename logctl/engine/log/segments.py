@@ -198,6 +198,14 @@ class LogSegments:
             self.hint(following, self.segments[self.index_of(following)], 0)
         return Slice(file, position, limit - position, offset)
 
+    def recent_range(self, offset: int, end_offset: int) -> tuple[int, int]:
+        """Return the position and the size of the batches between two offsets in the active segment, if recent writes
+        have ended at both. Otherwise the size is not positive."""
+        first, end = self._hints.get(offset), self._hints.get(end_offset)
+        if first is None or end is None or not first[0] is end[0] is self.segments[-1]:
+            return 0, 0
+        return first[1], end[1] - first[1]
+
     def _base_after(self, segment: Segment) -> int | None:
         if segment is self.segments[-1]:
             return None

@@ -262,7 +262,7 @@ class Fetching:
         session = self._context.session
         if session is None:
             self.replicas.append(replica)
-        else:
+        elif wanted.replica is not replica:
             wanted.watch(session, replica)
         if replica.outline is not None and session is not None and self.follower != _NOT_A_REPLICA:
             if replica.has_nothing_for(asked.fetch_offset, asked.last_fetched_epoch):
@@ -281,12 +281,12 @@ class Fetching:
         return self._read_to_consume(asked, replica)
 
     def _read_to_consume(self, asked: FetchPartition, replica: Replica) -> PartitionData:
-        stable = replica.last_stable_offset
+        offset, stable = asked.fetch_offset, replica.last_stable_offset
         committed = self.request.body.isolation_level == READ_COMMITTED
         up_to = stable if committed else replica.high_watermark
-        nearer = nearest(self.broker, self.request, replica, asked.fetch_offset) if self.request.body.rack_id else None
+        nearer = nearest(self.broker, self.request, replica, offset) if self.request.body.rack_id else None
         try:
-            found = self._batches(asked, replica, up_to) if nearer is None else None
+            found = replica.read(offset, self._room_bytes(asked), up_to, not self._bytes) if nearer is None else None
         except WireError as error:
             if error.code != errors.OFFSET_MOVED_TO_TIERED_STORAGE:
                 raise
@@ -296,7 +296,6 @@ class Fetching:
             if nearer is not None:
                 result.preferred_read_replica, self._urgent = nearer, True
             return result
-        offset = asked.fetch_offset
         aborted = aborted_transactions(self.broker, replica, offset, up_to, found.length) if committed else None
         if committed and aborted is None:
             return _partition_data(replica, asked.partition, stable, [], None)
@@ -332,7 +331,9 @@ class Fetching:
 
     def _read_to_copy(self, wanted: CachedPartition, replica: Replica) -> PartitionData:
         asked, up_to = wanted.asked, replica.log.written_end
-        found = self._batches(asked, replica, up_to) if self._full < _MOST_TO_COPY else None
+        found = None
+        if self._full < _MOST_TO_COPY:
+            found = replica.read(asked.fetch_offset, self._room_bytes(asked), up_to, not self._bytes)
         self._note_progress(replica, asked)
         if wanted.log_start_offset not in (_UNDEFINED, replica.log.start_offset):
             self._urgent = True
@@ -352,9 +353,6 @@ class Fetching:
         if followers is not None and has_space and followers.members[self.follower].note_sent(asked.fetch_offset):
             self.broker.replicas.damages.check_sent(replica, asked.fetch_offset, found.length)
         return _partition_data(replica, asked.partition, stable, None, found)
-
-    def _batches(self, asked: FetchPartition, replica: Replica, up_to: int) -> FileRange | None:
-        return replica.read(asked.fetch_offset, self._room_bytes(asked), up_to, not self._bytes)
 
     def _room_bytes(self, asked: FetchPartition) -> int:
         return min(asked.partition_max_bytes, max(0, self._max_bytes - self._bytes))
@@ -421,7 +419,8 @@ class Fetching:
             if not self.request.from_node and not broker.may(self.request, AclOperation.READ, AclResource.TOPIC, name):
                 raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
             self._allowed[wanted.key[0]] = name
-        return replica_of(broker, name, wanted.asked.partition)
+        watched = wanted.replica
+        return watched if watched is not None and not watched.refusal else replica_of(broker, name, wanted.key[1])
 
     def _failed(self, wanted: CachedPartition, error: WireError) -> PartitionData:
         result = _error(wanted.asked.partition, error.code)

@@ -578,7 +578,11 @@ class Replica(WatchKey):
 
         Raises WireError OFFSET_OUT_OF_RANGE or OFFSET_MOVED_TO_TIERED_STORAGE, and DiskFault.
         """
-        found = self.log.read(offset, max_bytes, up_to_offset, minimum_one_batch)
+        log = self.log
+        position, size = log.history.recent_range(offset, up_to_offset)  # the usual read, at the end of the log
+        if 0 < size <= max_bytes and offset >= log.start_offset and log.open_files.may_hold(file := log.active.file()):
+            return FileRange(file, position, size)
+        found = log.read(offset, max_bytes, up_to_offset, minimum_one_batch)
         return FileRange(found.file, found.position, found.length) if found.file is not None else None
 
 
