@@ -13,6 +13,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Sequence
 from functools import lru_cache
+from itertools import groupby
 from typing import Any, Final, NamedTuple
 
 from logctl.wire.api import API
@@ -52,7 +53,7 @@ def read_request_header(buffer: Buffer, position: int = 0) -> tuple[RequestHeade
     if _has_tagged_fields(key, version):
         has_none = position < len(buffer) and not buffer[position]
         position = position + 1 if has_none else _skip_tagged_fields(buffer, position)
-    return tuple.__new__(RequestHeader, (key, version, correlation_id, client_id)), position
+    return RequestHeader(key, version, correlation_id, client_id), position
 
 
 @lru_cache(maxsize=256)
@@ -102,16 +103,11 @@ def framed(correlation_id: int, header_tail: bytes, parts: Sequence[Any]) -> lis
 def _joined(head: bytes, parts: Sequence[Any]) -> list[Any]:
     """Parts behind a head, neighbouring bytes as one."""
     out: list[Any] = []
-    plain = [head]
-    for part in parts:
-        if type(part) is bytes:
-            plain.append(part)
+    for kind, neighbours in groupby((head, *parts), type):
+        if kind is bytes:
+            out.append(b"".join(neighbours))
         else:
-            out.append(b"".join(plain))
-            out.append(part)
-            plain = []
-    if plain:
-        out.append(b"".join(plain))
+            out.extend(neighbours)
     return out
 
 

@@ -120,6 +120,8 @@ class TlsStream:
                 sent = sock.send(self._unsent)
                 self._unsent = self._unsent[sent:]
                 total += sent
+                if not (parts or self._unsent or self._outgoing.pending):
+                    break
         except BlockingIOError:
             pass
         if self._unsent and not parts:
