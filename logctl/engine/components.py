@@ -214,7 +214,7 @@ class NodeComponents:
         metadata, broker = self.metadata, self.broker
         broker.authorization.attach(metadata)
         self.appends.watch(metadata.log, metadata.on_flushed)
-        self._history = HistoryGuard(metadata, self.directories)
+        self._history = HistoryGuard(metadata, self.directories, lambda log: self.appends.dirty.add(log))
         if self.is_clustered:
             metadata.listeners.append(self._history.note_applied)
         metadata.start()

@@ -227,3 +227,29 @@ def test_records_that_a_forgetful_quorum_drops_are_reported_as_a_loss():
         assert cluster.strays(1) == [(Truncation(1, 2, is_loss=True), [2])]
 
     cluster.run_script(script())
+
+
+@pytest.mark.parametrize(("min_isr", "apart_s"), [(2, 2.0), (2, 0.0), (1, 2.0)])
+def test_unacknowledged_records_of_the_last_node_to_die_are_no_loss(min_isr, apart_s):
+    cluster = Outage({"min.insync.replicas": str(min_isr)})
+
+    def script():
+        yield cluster.all_unfenced
+        last = cluster.controller_id()
+        first, second = {1, 2, 3} - {last}
+        yield from start_with_topic(cluster, [last, first, second])
+        yield from cluster.write(last, 1)
+        if apart_s:
+            yield from cluster.stop(first, how="kill")
+            yield apart_s
+        yield from cluster.stop(second, *([] if apart_s else [first]), how="kill")
+        cluster.produce(last, 2)
+        yield 1.0
+        yield from cluster.stop(last)
+        cluster.start(first, second)
+        yield cluster.served
+        cluster.start(last)
+        yield lambda: len(cluster.replica(second).isr) == 3
+        assert cluster.strays(last) == [(Truncation(1, 2, is_loss=False), [2])]
+
+    cluster.run_script(script())

@@ -1,14 +1,15 @@
 """The simulation of an outage of all three nodes, with three replicas and min.insync.replicas=2.
 
-Under traffic, single nodes fail and one node's disk is copied. Then all nodes stop at once. They return in up to three
-waves, in any order, and one of them may return with an empty disk or with the copy. After each wave:
+Under traffic, single nodes fail and one node's disk is copied. Then all nodes stop, at once or one by one. They return
+in up to three waves, in any order, and one of them may return with an empty disk or with the copy. After each wave:
 
 - *two serve*: if two intact nodes run, every partition has a leader, and writes are acknowledged;
 - *acknowledged*: every leader has every acknowledged record.
 
 One case cannot have both. An old copy and one intact node return, the intact node lacks a record, and nothing shows
 that the copy is old. Then *kept* holds instead: the third node reports a stray folder with the record, or refuses the
-quorum and leaves its logs unchanged.
+quorum and leaves its logs unchanged. Only in that case may a stray folder be marked as a loss (*false alarm*), and it
+must be marked if the intact node never learned that it had left the in-sync set (*missed alarm*).
 
 `ClusterInvariants` assumes that no disk goes back in time, so it applies only until a disk is replaced.
 """
@@ -71,10 +72,12 @@ class PowerCutSimulation(SimulatedCluster):
         self._choices = Random(f"power cut {seed}")
         self._victim = self.machines[self._choices.choice(self.node_ids)]
         self._fate = self._choices.choice(("intact", "empty", "old copy", "old copy"))
+        self._stops_one_by_one = seed % 2 == 1
         self._held_down: set[Machine] = set()
         self._held: dict[Machine, set[int]] = {}
         """The values on each disk after the outage."""
         self._excused: set[int] = set()
+        self._must_alarm: set[int] = set()
         self._may_refuse: Machine | None = None
         self._has_refused = False
 
@@ -122,6 +125,10 @@ class PowerCutSimulation(SimulatedCluster):
         order = choices.sample(list(self.machines.values()), 3)
         first_intact = next(machine for machine in order if machine is not victim)
         yield from self._leave_behind(choices.choice((first_intact, first_intact, *order)))
+        if self._stops_one_by_one:
+            for machine in order[:2]:
+                yield from self._stop([machine])
+                yield choices.uniform(0, 2)
         yield from self._stop(list(self.machines.values()))
         self.faults.mend()
         yield 1.0
@@ -188,6 +195,12 @@ class PowerCutSimulation(SimulatedCluster):
         is_recognisable = own and known and known.epoch > own.epoch and not known.fenced
         if not is_recognisable:
             self._excused = self._acknowledged().keys() - self._held.get(present, set())
+        topics = [peek_image(machine.disk, _LOG_DIR).topics.get(BASE_TOPIC) for machine in (self._victim, present)]
+        self._must_alarm = {
+            value
+            for value, number in self._acknowledged().items()
+            if all(topic and present.node_id in topic.partitions[number].isr for topic in topics)
+        }
 
     # The invariants.
 
@@ -229,7 +242,7 @@ class PowerCutSimulation(SimulatedCluster):
 
         yield from self._wait_for(lambda: is_in_sync() or self._has_refused, "liveness: a replica is not in sync")
         self.invariants.match([machine.node for machine in self._running() if machine.node], lambda text: None)
-        lost, kept = self._lost(), set[int]()
+        lost, kept, reported = self._lost(), set[int](), set[int]()
         for machine in self.machines.values():
             folders = [path for path, _ in list_strays(machine.disk, _LOG_DIR) if f"/{BASE_TOPIC}-" in path]
             if machine in self._held_down:
@@ -237,6 +250,9 @@ class PowerCutSimulation(SimulatedCluster):
             kept.update(value for folder in folders for value in values_in(machine.disk, folder))
             alarms = [path for path, cut in list_strays(machine.disk, _LOG_DIR) if cut and cut.is_loss]
             ensure(not alarms or self._may_refuse is not None, f"false alarm: {alarms} report a loss")
+            reported.update(value for folder in alarms for value in values_in(machine.disk, folder))
+        missed = (lost & self._must_alarm) - reported
+        ensure(not missed or self._has_refused, f"missed alarm: the loss of {sorted(missed)} is not reported")
         ensure(lost <= self._excused & kept, f"kept: the acknowledged values {sorted(lost - kept)} are gone")
         result = "a node refuses the quorum" if self._has_refused else "records are kept aside" if lost else "no loss"
         self.outcome = f"{self._fate}: {result}"

@@ -7,11 +7,15 @@ Truncating the uncommitted end of the metadata log is normal, so a node that has
 committed. The file `applied-offset-checkpoint` has the offset behind the last change by an administrator that the node
 has applied. The file is not flushed, because an older value only proves less. The partitions are evidence too: a broker
 stores records only under a topic and a leader epoch that were committed.
+
+A quorum that has only forgotten changes of in-sync sets is followed, but its leaders may lack acknowledged records. The
+file `isr-change-checkpoint` has the offset behind the last such change that the node has applied. Later changes prove
+no loss: a controller that outlives the other voters fences them in records that are never committed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from operator import attrgetter, is_
 from typing import TYPE_CHECKING, Any, Final
@@ -23,29 +27,48 @@ from logctl.engine.log.directory import read_topic_id
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import UNDEFINED, LeaderEpochs
-from logctl.engine.quorum.first_election import SKIPPED_EPOCHS
+from logctl.wire.stored.partition_change_record import PartitionChangeRecord
 
 if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.engine.controller.image import Image
+    from logctl.engine.log.log import Log
 
 _ADMINISTERED: Final = attrgetter("topic_names", "configs", "quotas", "acls", "kept")
 
 
 class HistoryGuard:
-    """`note_applied` listens to the metadata log, and `check_truncation` is called before each truncation."""
+    """`note_applied` listens to the metadata log, and `check_truncation` is called before each truncation.
+    `mark_dirty` asks for a flush of a log."""
 
-    def __init__(self, metadata: MetadataLog, directories: Sequence[LogDir]) -> None:
+    def __init__(self, metadata: MetadataLog, directories: Sequence[LogDir], mark_dirty: Callable[[Log], None]) -> None:
         self._metadata = metadata
         self._directories = directories
+        self._mark_dirty = mark_dirty
         self._disk, self._path = metadata.log.disk, f"{metadata.log.path}/applied-offset-checkpoint"
-        self._applied_offset = 0
-        with suppress(DiskFault, ValueError):
-            self._applied_offset = min(int(self._disk.read_file(self._path)), metadata.log_end)
+        self._isr_path = f"{metadata.log.path}/isr-change-checkpoint"
+        self._applied_offset = self._read_offset(self._path)
+        self._isr_offset = self._read_offset(self._isr_path)
+
+    def _read_offset(self, path: str) -> int:
+        try:
+            return min(int(self._disk.read_file(path)), self._metadata.log_end)
+        except (DiskFault, ValueError):
+            return 0
+
+    def _store_isr_offset(self, offset: int) -> None:
+        """Overwrite the file in place, so that a power cut leaves either value, and let the flusher sync it."""
+        self._isr_offset = offset
+        with suppress(DiskFault):
+            self._disk.open(self._isr_path, create=True).pwritev([b"%020d\n" % offset], 0)
+            self._metadata.log.unflushed.add(self._isr_path)
+            self._mark_dirty(self._metadata.log)
 
     def note_applied(self, old: Image, new: Image, records: list[Any] | None) -> None:
-        """Store the applied offset after a change to topics, settings, quotas, users or ACLs."""
+        """Store the applied offset after a change to in-sync sets, or to topics, settings, quotas, users or ACLs."""
         offset = self._metadata.applied_offset
+        if offset > self._isr_offset and any(map(_changes_isr, records or ())):
+            self._store_isr_offset(offset)
         if offset > self._applied_offset and not all(map(is_, _ADMINISTERED(old), _ADMINISTERED(new))):
             self._applied_offset = offset
             with suppress(DiskFault):
@@ -54,7 +77,7 @@ class HistoryGuard:
     def check_truncation(self, offset: int) -> list[tuple[bytes, int]]:
         """Raise DivergedBelowCommit unless the metadata log may be truncated to this offset. Raises DiskFault.
 
-        Returns the partitions, as (topic id, number), whose changes a quorum without this node has probably forgotten.
+        Returns the partitions, as (topic id, number), whose committed in-sync sets the quorum has forgotten.
         """
         metadata = self._metadata
         if metadata.high_watermark:
@@ -72,7 +95,19 @@ class HistoryGuard:
                 epoch = topic.partitions[number].leader_epoch if topic and number in topic.partitions else UNDEFINED
                 for directory in self._directories:
                     _roll_back_epochs(directory, LogPosition(name, number), topic_id, epoch)
-        return list(changed) if metadata.epoch >= metadata.log.epoch_at(offset - 1) + SKIPPED_EPOCHS else []
+        forgotten = [
+            (record.topic_id, record.partition_id)
+            for batch in batches
+            if offset <= batch.header.base_offset < self._isr_offset
+            for record in filter(_changes_isr, batch.records)
+        ]
+        if offset < self._isr_offset:
+            self._store_isr_offset(offset)
+        return forgotten
+
+
+def _changes_isr(record: object) -> bool:
+    return isinstance(record, PartitionChangeRecord) and record.isr is not None
 
 
 def _roll_back_epochs(directory: LogDir, place: LogPosition, topic_id: bytes, leader_epoch: int) -> None:
