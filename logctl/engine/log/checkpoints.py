@@ -115,6 +115,19 @@ def remove_clean_shutdown(disk: Disk, directory: str) -> None:
     disk.sync_dir(directory)
 
 
+def discard_derived(disk: Disk, path: str, reason: str, notes: list[str]) -> None:
+    """Remove a damaged file that the node can write again. A file without content gets no sentence in `notes`, because
+    a power cut often leaves unflushed files empty or full of zeros."""
+    try:
+        has_content = any(disk.read_file(path))
+        disk.remove(path)
+    except DiskFault as fault:
+        notes.append(f"{path}: {reason}; the file stays, since removing it failed: {fault.message}")
+        return
+    if has_content:
+        notes.append(f"{path}: {reason}; the file was removed, and its state is rebuilt")
+
+
 def set_aside(disk: Disk, path: str, reason: str, notes: list[str]) -> None:
     """Rename a damaged file so that it is no longer used and nothing is lost; `notes` gets the sentence for the node's
     log."""

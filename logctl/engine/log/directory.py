@@ -11,7 +11,7 @@ import binascii
 from functools import lru_cache
 from typing import Final
 
-from logctl.engine.log.checkpoints import set_aside
+from logctl.engine.log.checkpoints import discard_derived, set_aside
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.wire.errors import INCONSISTENT_TOPIC_ID, WireError
 from logctl.wire.primitives import uuid_text
@@ -58,13 +58,16 @@ def read_topic_id(disk: Disk, path: str, notes: list[str]) -> bytes | None:
     """The topic id (16 bytes) a log directory carries; None if it carries none that can be read."""
     file = f"{path}/{METADATA_FILE}"
     try:
-        return _parse(disk.read_file(file))
+        data = disk.read_file(file)
     except DiskFault:
         if disk.exists(file):
             raise
         return None
+    try:
+        return _parse(data)
     except ValueError as problem:
-        set_aside(disk, file, f"The topic id file cannot be read ({problem})", notes)
+        remove = set_aside if any(data) else discard_derived
+        remove(disk, file, f"The topic id file cannot be read ({problem})", notes)
         return None
 
 

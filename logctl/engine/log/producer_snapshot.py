@@ -19,7 +19,7 @@ import struct
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.engine.log.checkpoints import set_aside
+from logctl.engine.log.checkpoints import discard_derived
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.producers import NO_OFFSET, REMEMBERED_BATCHES, ProducedBatch, ProducerStateEntry, ProducerStates
 from logctl.wire.checksum import crc32c
@@ -101,7 +101,7 @@ class Snapshots:
         return f"{self._directory}/{offset:020d}{SUFFIX}"
 
     def newest(self, at_most: int) -> tuple[int, ProducerStates] | None:
-        """The newest one that can be read and is not ahead of `at_most`. Damaged ones are set aside."""
+        """The newest one that can be read and is not ahead of `at_most`. Damaged ones are removed."""
         for offset in [offset for offset in reversed(self.offsets) if offset <= at_most]:
             if not self._disk.exists(self.path(offset)):
                 self.offsets.remove(offset)
@@ -112,7 +112,7 @@ class Snapshots:
             except ValueError as problem:
                 self.offsets.remove(offset)
                 reason = f"The producer snapshot cannot be read ({problem})"
-                set_aside(self._disk, self.path(offset), reason, self._notes)
+                discard_derived(self._disk, self.path(offset), reason, self._notes)
         return None
 
     def write(self, offset: int, data: bytes, *, durable: bool) -> None:
@@ -123,7 +123,7 @@ class Snapshots:
             self.offsets.sort()
 
     def replace_lost(self, offset: int, data: bytes) -> None:
-        """Set the snapshot at this offset aside if it is damaged, and write `data`, if any, in place of a damaged or
+        """Remove the snapshot at this offset if it is damaged, and write `data`, if any, in place of a damaged or
         missing file. Raises DiskFault."""
         path = self.path(offset)
         if offset in self.offsets:

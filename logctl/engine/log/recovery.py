@@ -17,7 +17,7 @@ A wrong checksum below the recovery point ends no log: the scrub reports that ba
 
 Indexes behind the recovery point are rebuilt on the way. Producers come from the newest snapshot not ahead of the
 log's end and the headers behind it; leader epochs from their checkpoint and the same headers. Any of these small
-files may be missing or damaged: they are set aside and the log is read instead. Then the recovered files are flushed,
+files may be missing or damaged: they are removed and the log is read instead. Then the recovered files are flushed,
 so that everything in the log is durable. The derived files of older segments are left to the scrub (`scrub.py`),
 and so is an epoch checkpoint that only one batch contradicts (`epoch_check.py`).
 
@@ -31,7 +31,7 @@ from typing import Final
 
 from logctl.engine.log import first_copy, remote_part
 from logctl.engine.log import transaction_index as aborted_transactions
-from logctl.engine.log.checkpoints import set_aside
+from logctl.engine.log.checkpoints import discard_derived, set_aside
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import METADATA_FILE
 from logctl.engine.log.epoch_check import MAX_EPOCH, judge, read_ranges
@@ -334,7 +334,7 @@ class Recovery:
     def _load_epochs(self, found: RecoveredLog, verified_from: int) -> LeaderEpochs | None:
         path = f"{self._path}/{EPOCHS_FILE}"
         data = self._disk.read_file(path) if EPOCHS_FILE in self._names else b""
-        if not data:
+        if not any(data):
             if verified_from > max(found.start_offset, found.history.bases[0]):
                 self._notes.append(f"{path} was missing or empty and is rebuilt")
             return None
@@ -342,7 +342,7 @@ class Recovery:
             epochs = LeaderEpochs.decode(data)
             _check_last_epochs(epochs, found, verified_from)
         except ValueError as problem:
-            set_aside(self._disk, path, f"The leader epoch checkpoint cannot be read ({problem})", self._notes)
+            discard_derived(self._disk, path, f"The leader epoch checkpoint cannot be read ({problem})", self._notes)
             return None
         return epochs
 

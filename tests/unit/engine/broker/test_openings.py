@@ -103,7 +103,8 @@ def test_after_a_crash_the_epochs_of_an_only_copy_are_rebuilt_before_it_serves(n
     (node.log_dir / "orders-0/leader-epoch-checkpoint").write_text("damaged")
     node.crash()
     assert replica(node).log.epoch_at(0) == 0
-    assert (node.log_dir / "orders-0/leader-epoch-checkpoint.damaged").exists()
+    assert any("leader-epoch-checkpoint" in sentence for sentence in node.said("recovery"))
+    assert not list(node.log_dir.rglob("*.damaged"))
 
 
 def test_a_high_watermark_beyond_the_end_of_a_log_is_lowered_at_the_start(node: Assembled) -> None:

@@ -326,7 +326,7 @@ class TestTheDirectory:
             )
         assert refusal.value.code == errors.INCONSISTENT_TOPIC_ID
 
-    @pytest.mark.parametrize("text", ["", "version: 1\ntopic_id: x\n", "version: 0\ntopic_id: ###\n", "\xff\xfe"])
+    @pytest.mark.parametrize("text", ["version: 1\ntopic_id: x\n", "version: 0\ntopic_id: ###\n", "\xff\xfe"])
     def test_a_damaged_one_is_set_aside(self, tmp_path: Path, text: str) -> None:
         path = Path(real_log(tmp_path).path)
         (path / "partition.metadata").write_text(text, encoding="latin-1")

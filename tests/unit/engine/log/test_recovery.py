@@ -248,7 +248,17 @@ class TestSmallFiles:
         assert "was missing or damaged and is rebuilt" in note
         assert time_index.stat().st_size == 36
 
-    def test_a_broken_snapshot_is_set_aside(self, tmp_path: Path) -> None:
+    @pytest.mark.parametrize("content", [b"", bytes(56)], ids=["empty", "zeros"])
+    @pytest.mark.parametrize("pattern", ["*.snapshot", "partition.metadata", "leader-epoch-checkpoint"])
+    def test_a_file_that_a_power_cut_left_blank_gets_no_copy_and_no_note(self, tmp_path, pattern, content) -> None:
+        log = busy(tmp_path)
+        log.close(clean=True)
+        max(Path(log.path).glob(pattern)).write_bytes(content)
+        again = real_log(tmp_path, config=SMALL, clean=False)
+        assert (again.notes, list(tmp_path.rglob("*.damaged"))) == ([], [])
+        same(again, log)
+
+    def test_a_broken_snapshot_is_removed(self, tmp_path: Path) -> None:
         log = busy(tmp_path)
         log.close(clean=True)
         newest = max(Path(log.path).glob("*.snapshot"))
@@ -256,7 +266,7 @@ class TestSmallFiles:
         data[20] ^= 1
         newest.write_bytes(data)
         again = real_log(tmp_path, config=SMALL)
-        assert newest.with_name(newest.name + ".damaged").read_bytes() == data
+        assert not list(newest.parent.glob(f"{newest.name}*"))
         assert "does not match its checksum" in again.notes[0]
 
     def test_an_index_whose_segment_is_gone_is_set_aside(self, tmp_path: Path) -> None:
