@@ -34,10 +34,9 @@ def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
     for stray in view.storage_faults.strays:
         if stray.is_loss:
             partition = stray.path.rpartition("/")[2].rpartition(".")[0]
-            sentence = (
-                f"a leader was elected without the records at offsets {stray.offset} to {stray.end_offset - 1}; "
-                f"they are kept in {stray.path}"
-            )
+            cause = "the flush journal could not restore" if stray.is_from_journal else "a leader was elected without"
+            offsets = f"offsets {stray.offset} to {stray.end_offset - 1}"
+            sentence = f"{cause} the records at {offsets}; they are kept in {stray.path}"
             yield finding_of(FindingSeverity.WARNING, f"partition {partition} on broker {stray.broker}", sentence, hint)
         else:
             others.setdefault((stray.broker, _SET_ASIDE if stray.offset < 0 else _UNCONFIRMED), []).append(stray.path)

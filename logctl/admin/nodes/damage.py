@@ -166,13 +166,15 @@ class DiskStall(NamedTuple):
 
 class Stray(NamedTuple):
     """A stray folder: the records from `offset` up to `end_offset` that a truncation has removed, or with -1 a whole
-    log. `is_loss`: there is evidence that committed records are among them."""
+    log. `is_loss`: there is evidence that committed records are among them. `is_from_journal`: the records are from a
+    flush journal that did not fit the log."""
 
     broker: int
     path: str
     offset: int = -1
     end_offset: int = -1
     is_loss: bool = False
+    is_from_journal: bool = False
 
 
 class StorageFaults(NamedTuple):
@@ -224,7 +226,7 @@ def read_storage_faults(
         if not (found or log_dirs or stalls) and not isinstance(error, NotOffered):
             raise error
     strays = tuple(
-        Stray(broker, stray.path, stray.offset, stray.end_offset, stray.is_loss)
+        Stray(broker, stray.path, stray.offset, stray.end_offset, stray.is_loss, stray.is_from_journal)
         for broker, response in sorted(gathered.answers.items())
         for stray in response.strays
     )

@@ -32,6 +32,7 @@ from logctl.engine.log.journal_files import (
     MANY_SEGMENTS,
     encode_entry,
     encode_frame,
+    encode_topic_id,
     remove_journal,
 )
 
@@ -120,6 +121,7 @@ class FlushJournal:
             if not log.open_files.may_hold(file):
                 return False
             lap.segments.setdefault(log.path, {})[file.path] = file
+            self._entries.append(encode_topic_id(log.path[self._name_start :], log.topic_id))
         self._entries.append(encode_entry(file.path[self._name_start :], position, data))
         self._added.append((log, log.written_end, log.cut_count))
         return True

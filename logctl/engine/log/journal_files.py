@@ -6,7 +6,9 @@ A file is a sequence of frames. Each frame begins at a multiple of 4 KiB, so no 
     entry   size of the name (2), position (8), size of the data (4), name, data
 
 An entry with data holds bytes of the segment file that it names, such as `orders-0/00000000000000000000.log`. An entry
-without data names a log's folder, and cancels that log's earlier entries.
+without data names a log's folder, and cancels that log's earlier entries. An entry without data that is named
+`FOLDER:ID` gives the log's topic id in hex, before a segment's first entry in each lap. Release 0.5.0 writes no ids,
+and takes such an entry for the cancellation of an unknown log.
 
 A file is overwritten in each *lap*. The lap's frames end at the first frame with another lap, another token or a wrong
 checksum. The token is random, so no record of an earlier lap can pass as a frame.
@@ -15,14 +17,19 @@ checksum. The token is random, so no record of an earlier lap can pass as a fram
 from __future__ import annotations
 
 import errno
+from collections import defaultdict
 from collections.abc import Iterator
+from dataclasses import dataclass, field
 from struct import Struct
 from typing import Final
 
 from logctl.engine.log.checkpoints import remove_clean_shutdown
+from logctl.engine.log.directory import read_topic_id
 from logctl.engine.log.disk import Disk, DiskFault, File, sync_volume
 from logctl.engine.log.scan import Scanner
+from logctl.engine.log.strays import keep_journal_batches
 from logctl.wire.checksum import crc32c
+from logctl.wire.records import iter_batches
 
 FOLDER: Final = "flush-journal.needs-logctl"
 """Apache Kafka refuses a log directory with this folder, and so cannot start without the journal's records."""
@@ -40,9 +47,21 @@ _Ranges = list[tuple[int, bytearray]]
 """Positions in one segment file, with the bytes that belong there."""
 
 
+@dataclass(slots=True)
+class _LogEntries:
+    """The journal's content for one log. `segments`: by the file's path."""
+
+    topic_id: bytes | None = None
+    segments: dict[str, _Ranges] = field(default_factory=dict)
+
+
 def encode_entry(name: str, position: int = 0, data: bytes = b"") -> bytes:
     encoded = name.encode()
     return _ENTRY.pack(len(encoded), position, len(data)) + encoded + data
+
+
+def encode_topic_id(folder: str, topic_id: bytes) -> bytes:
+    return encode_entry(f"{folder}:{topic_id.hex()}")
 
 
 def encode_frame(lap: int, token: bytes, entries: bytes) -> bytes:
@@ -52,18 +71,23 @@ def encode_frame(lap: int, token: bytes, entries: bytes) -> bytes:
 
 
 def replay_journal(disk: Disk, log_dir: str) -> list[str]:
-    """Write the journal's batches to their segments, flush the segments, and remove the journal.
+    """Write the journal's batches to their segments, flush the segments, and remove the journal. The batches of a
+    deleted topic are left out, also if a new topic has its name.
 
     Returns sentences for the node's log. Does nothing without a journal. Raises DiskFault, and can be repeated then.
     """
     if not disk.exists(f"{log_dir}/{FOLDER}"):
         return []
     remove_clean_shutdown(disk, log_dir)  # from a release that has ignored the journal
-    segments = {f"{log_dir}/{name}": ranges for name, ranges in _read_ranges(disk, log_dir).items()}
-    paths = [path for path in segments if disk.exists(path)]
-    notes = [note for path in paths if (note := _restore(disk, disk.open(path), segments[path]))]
-    if len(paths) <= MANY_SEGMENTS or not sync_volume(disk, log_dir):
-        for path in paths:
+    notes: list[str] = []
+    segments: dict[str, _Ranges] = {}
+    for folder, log in _read_logs(disk, log_dir).items():
+        if log.topic_id is None or read_topic_id(disk, f"{log_dir}/{folder}", notes) in (None, log.topic_id):
+            segments.update((path, ranges) for path, ranges in log.segments.items() if disk.exists(path))
+    if restored := sum(_restore(disk, disk.open(path), ranges, notes) for path, ranges in segments.items()):
+        notes.append(f"The last batches of {restored} segment(s) in {log_dir} were restored from the flush journal")
+    if len(segments) <= MANY_SEGMENTS or not sync_volume(disk, log_dir):
+        for path in segments:
             disk.open(path).sync()
     remove_journal(disk, log_dir)
     return notes
@@ -116,35 +140,50 @@ def _entries(frame: bytes) -> Iterator[tuple[str, int, bytes]]:
         yield frame[name_end - name_bytes : name_end].decode(), position, frame[name_end:start]
 
 
-def _read_ranges(disk: Disk, log_dir: str) -> dict[str, _Ranges]:
-    """Return the entries that were not cancelled, by the name of their segment, with adjacent entries joined."""
-    by_log: dict[str, dict[str, _Ranges]] = {}
+def _read_logs(disk: Disk, log_dir: str) -> dict[str, _LogEntries]:
+    """Return the entries that were not cancelled, by the name of their log's folder, with adjacent entries joined."""
+    logs: dict[str, _LogEntries] = defaultdict(_LogEntries)
     frames = (frame for path in _paths_by_lap(disk, log_dir) for _, frame in _frames(disk.open(path)))
     for name, position, data in (entry for frame in frames for entry in _entries(frame)):
-        if not data:
-            by_log.pop(name, None)
-            continue
-        ranges = by_log.setdefault(name.partition("/")[0], {}).setdefault(name, [])
-        if ranges and ranges[-1][0] + len(ranges[-1][1]) == position:
-            ranges[-1][1].extend(data)
+        if data:
+            ranges = logs[name.partition("/")[0]].segments.setdefault(f"{log_dir}/{name}", [])
+            if ranges and ranges[-1][0] + len(ranges[-1][1]) == position:
+                ranges[-1][1].extend(data)
+            else:
+                ranges.append((position, bytearray(data)))
+        elif ":" in name:
+            folder, _, topic_id = name.partition(":")
+            logs[folder].topic_id = bytes.fromhex(topic_id)
         else:
-            ranges.append((position, bytearray(data)))
-    return {name: ranges for segments in by_log.values() for name, ranges in segments.items()}
+            logs.pop(name, None)
+    return logs
 
 
-def _restore(disk: Disk, file: File, ranges: _Ranges) -> str:
-    """Write the ranges, and return a sentence if the file lacked any. Bytes that seem to be there are written too,
-    because after a failed flush they may be only in the page cache."""
+def _restore(disk: Disk, file: File, ranges: _Ranges, notes: list[str]) -> bool:
+    """Write the ranges as far as they fit, and return whether the file has gained any. Bytes that seem to be there are
+    written too, because after a failed flush they may be only in the page cache."""
     was_incomplete = False
     for position, data in ranges:
         present = file.pread(len(data), position)
         if position > file.size() or _has_other_batches(file, position, present, data):
-            kept = f"{file.path}.journal.damaged"
-            disk.write_file(kept, b"".join(batches for _, batches in ranges))
-            return f"The batches in the flush journal do not continue {file.path}, and were set aside in {kept}"
+            kept = keep_journal_batches(disk, file.path.rpartition("/")[0], _missing_batches(file, ranges))
+            notes.append(f"The batches in the flush journal do not continue {file.path}, and were set aside in {kept}")
+            break
         was_incomplete |= present != data
         file.pwritev([data], position)
-    return f"The last batches of {file.path} were restored from the flush journal" if was_incomplete else ""
+    return was_incomplete
+
+
+def _missing_batches(file: File, ranges: _Ranges) -> list[memoryview]:
+    """Return the batches that the file does not have at their positions. Ranges may overlap."""
+    missing = {}
+    for start, data in ranges:
+        position = start
+        for batch in iter_batches(data):
+            if file.pread(len(batch), position) != batch:
+                missing[position] = batch
+            position += len(batch)
+    return list(missing.values())
 
 
 def _has_other_batches(file: File, position: int, present: bytes, data: bytearray) -> bool:

@@ -100,6 +100,7 @@ class Log:
         "start_offset",
         "tiering",
         "topic",
+        "topic_id",
         "truncation",
         "unflushed",
         "written_end",
@@ -115,8 +116,10 @@ class Log:
         notes: list[str],
         topic: str,
         partition: int,
+        topic_id: bytes,
     ) -> None:
         self.topic = topic
+        self.topic_id = topic_id
         self.partition = partition
         self.path = path
         self.notes = notes
@@ -203,7 +206,7 @@ class Log:
             is_synced=is_synced,
             takes_back=takes_back,
         )
-        log = cls(files, path, found, config, notes=notes, topic=topic, partition=partition)
+        log = cls(files, path, found, config, notes=notes, topic=topic, partition=partition, topic_id=topic_id)
         # Recovery syncs no name for an empty segment, whose file may be as new as the crash.
         log._new_directory = found.new or not (clean or is_synced or log.active.size)
         log.has_grown = not (clean or found.new) or bool(notes)

@@ -45,6 +45,7 @@ class StrayFolder(Struct):
     offset: int = field(INT64, "0+", default=-1)  # the first offset that a truncation moved here; -1: a whole log
     end_offset: int = field(INT64, "0+", default=-1)  # the log end offset before the truncation
     is_loss: bool = field(BOOL, "0+")  # there is evidence that the truncation removed committed records
+    is_from_journal: bool = field(BOOL, "0+", tag=0)  # the records are from a flush journal that did not fit the log
 
 
 class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"):

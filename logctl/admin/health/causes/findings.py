@@ -35,7 +35,7 @@ _TITLES: Final = {
     "mixed-builds": "Nodes run different builds",
     "offline-log-dirs": "A log directory accepts no writes",
     "rack-spread": "Replicas use fewer racks than possible",
-    "stray-folders": "An election has dropped records",
+    "stray-folders": "Records were dropped from a log",
     "stuck-moves": "A reassignment is stuck",
     "unequal-replicas": "Partitions have unequal replica counts",
 }

@@ -331,6 +331,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ),
     (
         "stray-folders",
+        changed(storage_faults=StorageFaults(strays=(Stray(2, "/d/a-0.1f-stray", 5, 9, True, is_from_journal=True),))),
+        "warning",
+        "partition a-0 on broker 2",
+        "flush journal",
+    ),
+    (
+        "stray-folders",
         changed(storage_faults=StorageFaults(strays=(Stray(2, "/d/orders-0.1f-stray"),))),
         "info",
         "broker 2",

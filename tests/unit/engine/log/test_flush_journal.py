@@ -12,10 +12,12 @@ from support.generators.logs import NOW, append, batch, open_log, stored
 from logctl.engine.broker.partitions.log_dirs import LogDir
 from logctl.engine.log import disk as disk_module
 from logctl.engine.log.config import LogConfig
+from logctl.engine.log.directory import prepare
 from logctl.engine.log.disk import CLEANED, DiskFault, RealDisk
 from logctl.engine.log.flush_journal import FlushJournal, JournalLimits
 from logctl.engine.log.journal_files import FOLDER, replay_journal
 from logctl.engine.log.segment import OpenFiles
+from logctl.engine.log.strays import Truncation, list_strays
 from logctl.engine.simulation.disk import ProcessEnds, SimulatedDisk, SimulatedFile
 from logctl.engine.storage.flusher import plan_round
 from logctl.local.apache.flush_journals import replay_flush_journals
@@ -127,7 +129,35 @@ def test_a_replay_overwrites_garbage_but_no_batches_of_another_program(directory
     [note] = replay_journal(disk, "/data")
     assert disk.read_file(path) == first + (second if is_garbage else other)
     assert ("were restored" if is_garbage else "were set aside") in note
-    assert is_garbage or disk.read_file(f"{path}.journal.damaged") == second
+    assert len(list(list_strays(disk, "/data"))) == (not is_garbage)
+
+
+def test_a_repeated_replay_keeps_just_the_missing_batches_in_one_stray_folder(directory):
+    log, disk = directory.logs[0], directory.disk
+    for _ in range(3):
+        directory.write([log])
+    batches = stored(log)
+    disk.corrupt(log.active.path(".log"), b"".join(batches[:2]) + (2).to_bytes(8) + bytes(batch(key=b"x"))[8:])
+    disk.fail("sync", path_part="orders-0/")
+    with pytest.raises(DiskFault):
+        replay_journal(disk, "/data")
+    replay_journal(disk, "/data")
+    [(path, kept)] = list_strays(disk := disk.crash(), "/data")
+    assert kept == Truncation(2, 4, is_loss=True, is_from_journal=True)
+    assert disk.read_file(f"{path}/{2:020d}.log") == b"".join(batches[2:])
+
+
+@pytest.mark.parametrize("rounds", [1, 6], ids=["first lap", "second lap"])
+def test_a_replay_writes_nothing_into_a_new_topic_of_the_same_name(directory, rounds):
+    log, disk = directory.logs[0], directory.disk
+    for _ in range(rounds):
+        run(directory.journal.upkeep(0))
+        directory.write([log])
+    path, content = log.active.path(".log"), b"".join(stored(log)[:-1])
+    disk.lose(log.path)
+    prepare(disk, log.path, b"n" * 16, [])
+    disk.write_file(path, content)
+    assert (replay_journal(disk, "/data"), disk.read_file(path)) == ([], content)
 
 
 def test_a_failed_replay_closes_the_directory_and_keeps_the_journal(directory):
