@@ -47,6 +47,7 @@ from logctl.engine.controller.tiered_topics import is_tiered
 from logctl.engine.controller.versions import (
     ENGINE_FEATURE,
     ENGINE_LEVEL,
+    IGNORES_CASE_FEATURE,
     MIN_ISR_FEATURE,
     SUPPORTED_FEATURES,
     UNFLUSHED_FEATURE,
@@ -441,6 +442,8 @@ class NodeComponents:
         features[MIN_ISR_FEATURE] = 0, min(self.settings.with_dynamic({}).integer("min.insync.replicas"), 0x7FFF)
         if not self.settings.flush_on_acks:
             features[UNFLUSHED_FEATURE] = 0, 1
+        if any(directory.ignores_case for directory in self.replicas.directories):
+            features[IGNORES_CASE_FEATURE] = 0, 1
         return BrokerRegistrationRequest(
             broker_id=self.settings.node_id,
             cluster_id=self.cluster_id,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from itertools import chain
 from typing import Any, Final
 
 from logctl.wire import errors
@@ -52,6 +53,13 @@ def collision(name: str, taken: Mapping[str, Any] | Iterable[str]) -> str | None
         return None
     length = len(name)
     return next((other for other in taken if len(other) == length and other != name and _fold(other) == folded), None)
+
+
+def case_collision(name: str, taken: Iterable[str]) -> str | None:
+    """Return an existing or internal name that differs from this name only in case."""
+    lowered = name.lower()
+    others = chain(taken, INTERNAL_TOPICS, (METADATA_TOPIC,))
+    return next((other for other in others if other != name and other.lower() == lowered), None)
 
 
 def _fold(name: str) -> str:

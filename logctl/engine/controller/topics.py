@@ -8,12 +8,13 @@ from typing import Any, Final
 
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.image import ResourceType, TopicImage
-from logctl.engine.controller.names import check_topic_name, collision
+from logctl.engine.controller.names import case_collision, check_topic_name, collision
 from logctl.engine.controller.placement import place
 from logctl.engine.controller.replicas import check_assignment, new_partition
 from logctl.engine.controller.share_state_topic import check_share_state_topic
 from logctl.engine.controller.tiered_topics import check_metadata_topic_unused, check_tiering
 from logctl.engine.controller.topic_configs import Layers, check_topic_configs, effective
+from logctl.engine.controller.versions import IGNORES_CASE_FEATURE
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.create_topics import (
@@ -116,6 +117,13 @@ def _check_name(controller: Controller, name: str, accepted: dict[str, None]) ->
         raise WireError(
             errors.INVALID_TOPIC_EXCEPTION,
             f"Topic '{name}' differs from topic '{twin}' only in '.' and '_', so their metric names would collide",
+        )
+    brokers = [one.broker_id for one in controller.image.brokers.values() if IGNORES_CASE_FEATURE in one.features]
+    if brokers and (twin := case_collision(name, (*topics, *accepted))):
+        raise WireError(
+            errors.INVALID_TOPIC_EXCEPTION,
+            f"Topic '{name}' differs from topic '{twin}' only in case, which a volume of broker {min(brokers)} "
+            "ignores, so both would use the same folders. Choose another name",
         )
 
 

@@ -50,6 +50,9 @@ MIN_ISR_FEATURE: Final = "logctl.min.insync.replicas"
 UNFLUSHED_FEATURE: Final = "logctl.unflushed"
 """Never finalized. A broker with log.flush.policy=os registers it, and reads it again at its next start."""
 
+IGNORES_CASE_FEATURE: Final = "logctl.ignores.case"
+"""Never finalized. A broker registers it if the volume of one of its log directories ignores case in file names."""
+
 _NAMES: Final = (
     *("3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2"),
     *("3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0"),

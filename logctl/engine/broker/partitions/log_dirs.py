@@ -83,6 +83,8 @@ class LogDir:
             self.notes = [f"{path} is offline until its flush journal can be replayed: {fault.message}. {fault.hint}"]
             self.close(fault)
         self._had_identity = disk.exists(f"{path}/{_IDENTITY_FILE}")
+        self.ignores_case = disk.exists(f"{path}/{_IDENTITY_FILE.upper()}")
+        """`orders-0` and `Orders-0` are the same folder here, as on the default volume of macOS."""
         self.broker_epoch = _epoch_of_the_last_stop(disk, path)
         self.clean = checkpoints.was_clean_shutdown(disk, path)
         self._files = {name: checkpoints.read_offsets(disk, f"{path}/{name}", self.notes) for name in _FILES}

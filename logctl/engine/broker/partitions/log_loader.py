@@ -24,7 +24,7 @@ from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
 from logctl.engine.broker.partitions.log_dir_moves import UNLIMITED
-from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
+from logctl.engine.broker.partitions.log_dirs import METADATA_FOLDER, LogDir, LogPosition
 from logctl.engine.broker.partitions.replica import Outline
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.names import INTERNAL_TOPICS, SHARE_STATE_TOPIC
@@ -120,11 +120,12 @@ class LogLoader:
         aside."""
         lying: dict[LogPosition, LogDir] = {}
         for directory in directories:
-            for count, place in enumerate(directory.logs(), 1):
+            for count, listed in enumerate(directory.logs(), 1):
                 if not count % _PORTION:
                     yield
+                place = (self._owner(listed, directory) or listed) if directory.ignores_case else listed
                 topic = image.topics.get(place.topic)
-                if topic is not None and self._is_of_another_topic(directory.path_of(place), topic.topic_id):
+                if topic is not None and self._topic_id(directory.path_of(place)) not in (None, topic.topic_id):
                     self.set_aside(place, directory, _OF_ANOTHER_TOPIC)
                     continue
                 other = lying.setdefault(place, directory)
@@ -137,15 +138,34 @@ class LogLoader:
                     self.set_aside(place, spare, f"also exists in {kept.path}")
         return lying
 
-    def _is_of_another_topic(self, path: str, topic_id: bytes) -> bool:
+    def _owner(self, place: LogPosition, directory: LogDir) -> LogPosition | None:
+        """Return the existing partition that owns the folder with this name, on a volume that ignores case."""
+        if place.folder.lower() == METADATA_FOLDER:
+            return place._replace(topic=place.topic.lower())
+        name = self._image.topic_names.get(self._topic_id(directory.path_of(place)) or b"", "")
+        return place._replace(topic=name) if name.lower() == place.topic.lower() else None
+
+    def is_folder_taken(self, place: LogPosition, directory: LogDir) -> bool:
+        """Return whether a topic whose name differs only in case has the folder of this new log, and log that."""
+        owner = self._owner(place, directory)
+        if owner is None or owner == place:
+            return False
+        self._log_event(
+            "disk",
+            f"Partition {place.folder} is not served: the volume of {directory.path} ignores case, and has the folder "
+            f"of {owner.folder}. Delete the topic {place.topic}, or reassign it to other brokers",
+        )
+        return True
+
+    def _topic_id(self, path: str) -> bytes | None:
         notes: list[str] = []
         try:
             known = read_topic_id(self._disk, path, notes)
         except DiskFault:
-            return False  # opening the log reports the fault
+            return None  # opening the log reports the fault
         for note in notes:
             self._log_event("recovery", note)
-        return known not in (None, topic_id)
+        return known
 
     def may_wait(self, place: LogPosition, directory: LogDir, *, found: bool, is_replicated: bool) -> bool:
         """Whether the log need not be opened before it is used. Raises DiskFault."""

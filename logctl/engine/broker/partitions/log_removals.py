@@ -43,9 +43,9 @@ class LogRemovals:
         """Remove the renamed folders without their delay, because a volume is full."""
         self._to_remove = sorted((0, path) for _, path in self._to_remove)
 
-    def free_name(self, place: LogPosition) -> None:
-        """A new log is about to get this name."""
-        if place in self._to_rename:
+    def free_name(self, place: LogPosition, directory: LogDir) -> None:
+        """A new log is about to get this name in this directory."""
+        if place in self._to_rename or directory.ignores_case:
             self.rename_all()
 
     def rename_all(self) -> None:

@@ -135,10 +135,7 @@ class ReplicaManager:
         lying = yield from self._openings.find(self.directories, image, self._node_id)
         for directory in self.directories:
             if not directory.clean and sum(one is directory for one in lying.values()) > _PORTION:
-                directory.is_synced = (
-                    self._run_logging_faults(partial(sync_volume, self._disk, directory.path)) or False
-                )
-        for directory in self.directories:
+                directory.is_synced = bool(self._run_logging_faults(partial(sync_volume, self._disk, directory.path)))
             for path in directory.leaving():
                 self.removals.remove_at(now_ms, path)
             for note in directory.notes:
@@ -252,8 +249,13 @@ class ReplicaManager:
     def _open(self, topic: TopicImage, number: int, partition: PartitionRegistration, found: LogDir | None) -> None:
         """Take up a partition; its log is opened now only where that cannot wait."""
         place = LogPosition(topic.name, number)
-        self.removals.free_name(place)
         directory = found or self._choose(partition)
+        self.removals.free_name(place, directory)
+        if found is None and directory.ignores_case:
+            self._make_folders(len(self._unmade))  # only a folder shows that its name is taken
+            if self._openings.is_folder_taken(place, directory):
+                self.unreported[topic.topic_id, number] = LOST_DIRECTORY
+                return
         is_lost = found is None and self.losses.is_certain(place, partition, directory, self.directories)
         if found is None:
             self.damages.found_missing(topic, place, partition, directory)
@@ -535,9 +537,9 @@ class ReplicaManager:
         due = min(self._retention_due_ms, self._checkpoint_due_ms, *removals, *self.retention.deadlines_ms())
         return due if moves is None else min(due, moves)
 
-    def _make_folders(self) -> None:
-        """A portion of those that new logs need."""
-        for replica in list(islice(self._unmade, _PORTION)):
+    def _make_folders(self, count: int = _PORTION) -> None:
+        """Make so many of the folders that new logs need."""
+        for replica in list(islice(self._unmade, count)):
             del self._unmade[replica]
             location = self._by_name[replica.topic, replica.partition]
             if location.directory.failed:
