@@ -144,7 +144,7 @@ def _next_steps(recovery: Recovery) -> str:
     if recovery.layout:
         return f"next: `logctl up{data_flag(Path(recovery.nodes[0].log_dir).parent)}`, then `logctl cluster health`"
     return (
-        f"next: run this command with --survivor {recovery.survivor_id} for every other node that has kept its disk, "
+        f"next: run this command with --survivor {recovery.survivor_id} for every other node, reformatted or not, "
         "and start all nodes. `logctl cluster health` then gives the commands that add the other voters again"
     )
 
