@@ -164,7 +164,6 @@ class NodeComponents:
 
     def _open_metadata(self, disk: Disk, path: str, directory_id: bytes) -> MetadataLog:
         settings, must_join = self.settings, disk.exists(f"{path}/{JOINS}")
-        voters = tuple(sorted(voter.node_id for voter in settings.voters))
         return MetadataLog(
             disk,
             path,
@@ -176,7 +175,7 @@ class NodeComponents:
             mark_dirty=self._mark_dirty,
             check_truncation=self._check_metadata_truncation,
             clean=self.directories[0].clean,
-            voters=() if must_join and voters == (settings.node_id,) else voters,
+            voters=tuple(sorted(voter.node_id for voter in settings.voters)),
             directory_id=directory_id,
             joins=must_join or settings.joins,
             jitter=self._jitter,

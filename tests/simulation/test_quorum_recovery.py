@@ -86,6 +86,19 @@ def test_emptied_voters_wait_for_the_survivor_and_copy_its_records(how):
     cluster.run_script(script())
 
 
+def test_a_new_cluster_of_fixed_voters_that_were_all_formatted_for_joining_starts():
+    cluster = Outage()
+
+    def script():
+        yield from start_with_topic(cluster, [1, 2, 3])
+        yield from cluster.stop(1, 2, 3)
+        empty_disks(cluster, 1, 2, 3)
+        cluster.start(1, 2, 3)
+        yield lambda: any(machine.leads_quorum for machine in cluster.machines.values())
+
+    cluster.run_script(script())
+
+
 @pytest.mark.parametrize("old_majority_is_first", [True, False])
 def test_two_old_voters_with_a_longer_log_stop_and_then_join_with_their_records(old_majority_is_first):
     cluster = Outage()

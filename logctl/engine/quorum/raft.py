@@ -389,9 +389,10 @@ class RaftNode:
         self._evaluate(role, now_ms)
 
     def _win_pre_vote(self, role: ProspectiveState, now_ms: int) -> None:
-        if not (self.log.end_offset or self.may_begin_log):
+        is_unanimous = len(role.granted) == len(self.voters)
+        if not (self.log.end_offset or self.may_begin_log or is_unanimous):  # if all logs are empty, no quorum exists
             return
-        if self._first_election is None or len(role.granted) == len(self.voters):
+        if self._first_election is None or is_unanimous:
             self._begin_election(now_ms)
         elif self._first_election.has_waited(now_ms) and self._may_support(self._vote(pre_vote=True)):
             self._begin_election(now_ms, SKIPPED_EPOCHS if self.log.end_offset else 0)

@@ -9,7 +9,8 @@ node starts only on directories with the expected ids; all others are left uncha
 Where the metadata log names the voters (kraft.version 1), the directory of a first voter begins with a snapshot at
 offset 0 that does so, as `kafka-storage format --standalone` and `--initial-controllers` write it.
 
-A directory that is to join an existing quorum has the empty file `.logctl-joins`. Its node never begins a metadata log.
+A directory that is to join an existing quorum has the empty file `.logctl-joins`. Its node never begins a metadata log,
+unless the settings fix the voters and all voters report an empty log: Apache Kafka formats a new cluster in that way.
 """
 
 from __future__ import annotations

@@ -71,8 +71,8 @@ class LeaderlessAdvice:
             )
         return (
             "This node has no metadata log and waits for an existing quorum: start the voters, and check "
-            "controller.quorum.bootstrap.servers. The voters of a new cluster must be formatted without "
-            f"--no-initial-controllers. If most voters have lost their disks, {RECOVERY_ADVICE}"
+            "controller.quorum.bootstrap.servers. A new cluster needs --standalone, --initial-controllers or fixed "
+            f"voters. If most voters have lost their disks, {RECOVERY_ADVICE}"
         )
 
     def _with_log(self) -> str:
