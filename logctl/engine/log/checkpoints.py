@@ -142,3 +142,16 @@ def set_aside(disk: Disk, path: str, reason: str, notes: list[str]) -> None:
         notes.append(f"{path}: {reason}; the file stays, since renaming it to {target} failed: {fault.message}")
         return
     notes.append(f"{path}: {reason}; the file was set aside by renaming it to {target}")
+
+
+def read_single_offset(disk: Disk, path: str) -> int | None:
+    """Return the offset in a file that holds nothing else, or None if the file is missing or damaged."""
+    try:
+        return int(disk.read_file(path))
+    except (DiskFault, ValueError):
+        return None
+
+
+def overwrite_single_offset(disk: Disk, path: str, offset: int) -> None:
+    """Write such a file in place and without a flush, so that a power cut leaves either value. Raises DiskFault."""
+    disk.open(path, create=True).pwritev([b"%020d\n" % offset], 0)

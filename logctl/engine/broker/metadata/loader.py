@@ -4,9 +4,9 @@ Theory of operation
 -------------------
 Everything is read before anything is touched. A directory of a newer metadata.version, a log with a record this
 version does not know, or damage in what had been flushed stop the start with a sentence and leave the files as they
-were: an image with a hole would look like deleted topics. Only what a crash explains is repaired: a torn end, which
-recovery of the log cuts off, and a damaged snapshot, which is set aside because an older one and the log behind it
-say the same.
+were: an image with a hole would look like deleted topics. Only what a crash explains is repaired: a torn end or a hole
+behind the flushed records (`flushed_mark.py`), which recovery of the log cuts off, and a damaged snapshot, which is set
+aside because an older one and the log behind it say the same.
 
 The replay reads segment files batch by batch, skipping what the snapshot covers, so a start takes as long as what
 happened since the last snapshot, not as long as the history.
@@ -27,6 +27,7 @@ from logctl.engine.broker.metadata.batches import (
     decode_batches,
     describe_unknown,
 )
+from logctl.engine.broker.metadata.flushed_mark import read_flushed_offset
 from logctl.engine.broker.metadata.snapshots import (
     BOOTSTRAP,
     MetadataSnapshot,
@@ -344,7 +345,9 @@ class _Replay:
         if scanner.damage:
             place = f"position {scanner.position} (offset {scanner.next_offset})"
             self.damage = f"{path} is damaged at {place}: {scanner.damage}"
-            if sound_batch_follows(file, scanner.position, size):
+            flushed_offset = read_flushed_offset(self._disk, self._path)
+            was_flushed = flushed_offset is None or scanner.next_offset < flushed_offset
+            if was_flushed and sound_batch_follows(file, scanner.position, size):
                 raise OperationFailed(f"{self.damage}, and valid records follow", _HINT)
         return not self.damage
 

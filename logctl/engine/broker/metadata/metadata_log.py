@@ -39,6 +39,7 @@ from logctl.engine.broker.metadata.batches import (
     encode_control_batch,
     in_batches,
 )
+from logctl.engine.broker.metadata.flushed_mark import FlushedMark
 from logctl.engine.broker.metadata.loader import (
     DIRECTORY,
     check_controls,
@@ -160,6 +161,7 @@ class MetadataLog:
         if reason := superseded_reason(self.raft, state.leader_id):
             raise OperationFailed(reason)
         self.log = stored.log
+        self._flushed_mark = FlushedMark(self.log)
         self.image = stored.image if self.raft.is_alone else stored.base
         self.rules = rules
         self.listeners: list[Listener] = []
@@ -294,6 +296,7 @@ class MetadataLog:
         if self._copier.take(source, reply, self.applied_offset, self.clock()):
             self.snapshots.appended(len(reply.records))
             self._mark_dirty(self.log)
+        self._flushed_mark.update()  # after a truncation
         self._carry_out()
 
     def read_snapshot(self, snapshot: OffsetAndEpoch, position: int, limit_bytes: int) -> SnapshotReading | None:
@@ -421,6 +424,7 @@ class MetadataLog:
         """The log's flushed end has moved."""
         if self.has_failed:
             return
+        self._flushed_mark.update()
         self._copier.flushed(self.clock())
         self.raft.flushed()
         self._carry_out()

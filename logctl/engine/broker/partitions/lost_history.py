@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.engine.broker.metadata.log_replication import DivergedBelowCommit
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.controller.replay import apply
+from logctl.engine.log.checkpoints import overwrite_single_offset, read_single_offset
 from logctl.engine.log.directory import read_topic_id
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
@@ -51,16 +52,13 @@ class HistoryGuard:
         self._isr_offset = self._read_offset(self._isr_path)
 
     def _read_offset(self, path: str) -> int:
-        try:
-            return min(int(self._disk.read_file(path)), self._metadata.log_end)
-        except (DiskFault, ValueError):
-            return 0
+        return min(read_single_offset(self._disk, path) or 0, self._metadata.log_end)
 
     def _store_isr_offset(self, offset: int) -> None:
-        """Overwrite the file in place, so that a power cut leaves either value, and let the flusher sync it."""
+        """Store the offset, and let the flusher sync the file."""
         self._isr_offset = offset
         with suppress(DiskFault):
-            self._disk.open(self._isr_path, create=True).pwritev([b"%020d\n" % offset], 0)
+            overwrite_single_offset(self._disk, self._isr_path, offset)
             self._metadata.log.unflushed.add(self._isr_path)
             self._mark_dirty(self._metadata.log)
 

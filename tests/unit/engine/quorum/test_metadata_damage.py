@@ -52,6 +52,26 @@ def test_damage_before_intact_records_refuses_the_start_and_changes_nothing(tmp_
     assert node.files() == before
 
 
+@pytest.mark.parametrize("has_mark", [True, False])
+def test_a_hole_is_cut_off_only_if_it_is_known_to_lie_behind_the_flushed_records(tmp_path, has_mark):
+    node = running(tmp_path)
+    node.create("orders")
+    mark = node.log_directory / "flushed-offset-checkpoint"
+    before, position, flushed = node.metadata.image, segment(node).stat().st_size, mark.read_bytes()
+    node.create("lost")
+    node.create("behind")
+    node.crash()
+    data = segment(node).read_bytes()
+    segment(node).write_bytes(data[:position] + bytes(64) + data[position + 64 :])
+    if has_mark:
+        mark.write_bytes(flushed)
+        assert node.open().image == before
+    else:
+        mark.unlink()
+        with pytest.raises(OperationFailed, match="valid records follow"):
+            node.open()
+
+
 @pytest.mark.parametrize("damage", HEADER_DAMAGE)
 def test_a_damaged_header_before_intact_records_refuses_the_start(tmp_path: Path, damage: str) -> None:
     node = running(tmp_path)
