@@ -277,8 +277,9 @@ class _ReadOnlyFile(RealFile):
 
 def _without_access_times(fd: int) -> int:
     """Keep reads from changing the file's inode, as every first read after an append would, also with relatime."""
-    with suppress(OSError):  # only the file's owner may ask for that
-        fcntl.fcntl(fd, fcntl.F_SETFL, getattr(os, "O_NOATIME", 0))
+    if hasattr(os, "O_NOATIME"):
+        with suppress(OSError):  # only the file's owner may ask for that
+            fcntl.fcntl(fd, fcntl.F_SETFL, os.O_NOATIME)
     return fd
 
 

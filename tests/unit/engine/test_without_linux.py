@@ -27,6 +27,7 @@ def with_full_fsync(monkeypatch: pytest.MonkeyPatch, error: int) -> list[int | s
     monkeypatch.setattr(fcntl, "fcntl", control)
     monkeypatch.setattr(os, "fsync", lambda descriptor: calls.append("fsync"))
     monkeypatch.delattr(os, "fdatasync")
+    monkeypatch.delattr(os, "O_NOATIME")
     return calls
 
 
