@@ -11,6 +11,7 @@ from support.clients.scrape import Scrape, get
 
 from logctl.common.metrics.exposition import render
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
+from logctl.engine.broker.partitions.traffic import TrafficByTopic
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.request import Peer
 from logctl.engine.config.config_file import ConfigFileEntry
@@ -112,7 +113,7 @@ def test_a_replica_that_a_move_adds_makes_no_partition_under_replicated(isr, add
     state = {"isr": isr, "size": 3, "is_leader": True, "removed": False, "fenced": True}
     replicas = LedReplicas([SimpleNamespace(topic="t", topic_id=b"t", partition=0, **state)])
     topic = SimpleNamespace(partitions={0: SimpleNamespace(replicas=(1, 2, 3), adding=adding)})
-    families = of_partitions(replicas, SimpleNamespace(topics={"t": topic}), {})
+    families = of_partitions(replicas, SimpleNamespace(topics={"t": topic}), TrafficByTopic())
     metrics = Scrape(render(filter(None, families)).decode())
     assert metrics.value("kafka_server_replicamanager_underreplicatedpartitions") == counted
 
