@@ -150,6 +150,23 @@ def test_a_partition_that_needs_the_stalled_replica_keeps_its_leader(size):
     cluster.run_script(script())
 
 
+def test_a_node_that_is_blocked_for_a_session_disconnects_its_clients_without_a_handover():
+    cluster = Cluster()
+
+    def script():
+        [leader] = yield from cluster.begin(1, min_insync_replicas="1")
+        ended = []
+        cluster.connect(leader, lambda data: None, lambda: ended.append(True))
+        cluster.stall(leader, blocks_loop=True)
+        yield 8.0
+        assert not ended
+        yield 3.0
+        assert ended
+        cluster.heal()
+
+    cluster.run_script(script())
+
+
 @pytest.mark.parametrize("fault", ["one is slow", "all are slow", "all stall", "a long session is set"])
 def test_nothing_is_elected(fault):
     cluster = Cluster({"broker.session.timeout.ms": "30000"} if fault == "a long session is set" else {})

@@ -13,7 +13,8 @@ The probe identifies the disk, and returns at once if the cause is a large flush
                 are below their minimum. Probation doubles with each stall that soon follows another.
 
 All directories share the flusher and the loop, so the node hands over the partitions of all. It then disconnects its
-clients, which would otherwise wait for their request timeout before they look for the new leaders.
+clients, which would otherwise wait for their request timeout before they look for the new leaders. A controller of
+Apache Kafka knows no handover, but fences a node whose loop is blocked for a session, so that node disconnects too.
 
 The watch counts its own ticks as time, so that a suspended process does not blame its disk.
 """
@@ -91,8 +92,9 @@ class StallWatch:
         """The paths of the stalled directories."""
         self.can_take_over = False
         self._broker = broker
-        session_ms = broker.settings.integer(_SESSION) if broker.settings.is_set(_SESSION) else 0
-        self._stalled_after_ms = max(_STALLED_MS, session_ms - _HELD_MS)
+        self._session_ms = broker.settings.integer(_SESSION)
+        tolerated_ms = self._session_ms if broker.settings.is_set(_SESSION) else 0
+        self._stalled_after_ms = max(_STALLED_MS, tolerated_ms - _HELD_MS)
         self._now_ms = self._probation_ms = 0
         self._asked_ms = self._slow_ms = self._stalled_ms = _LONG_AGO_MS
         self._last_stalled: list[str] = []
@@ -135,8 +137,9 @@ class StallWatch:
                     self._start_probe(probe)
         if is_reporting:
             self._report()
+        is_session_over = held.get("loop", 0) > self._session_ms and not self._broker.is_alone
+        is_blocked = is_session_over or ("loop" in held and self.is_metadata_outdated)
         # One tick after the response, the other brokers know the new leaders too.
-        is_blocked = "loop" in held and self.is_metadata_outdated
         if self.stalled and (is_blocked or self._disconnected_offset < self._handover_offset):
             self._disconnected_offset = self._handover_offset
             self._server.disconnect_clients()
@@ -144,11 +147,12 @@ class StallWatch:
     def _since(self, then_ms: int) -> int:
         return self._now_ms - then_ms
 
-    def _held_threads(self) -> set[str]:
-        """Return the names of the threads that have been at the same step for long."""
+    def _held_threads(self) -> dict[str, int]:
+        """Return the threads that have been at the same step for long, by name, with that time in ms."""
         steps = [("loop", self._server.now_ms), *self._server.running_flushes()]
         self._running_since_ms = {step: self._running_since_ms.get(step, self._now_ms) for step in steps}
-        return {name for (name, _), since_ms in self._running_since_ms.items() if self._since(since_ms) >= _HELD_MS}
+        ages_ms = {name: self._since(since_ms) for (name, _), since_ms in self._running_since_ms.items()}
+        return {name: age_ms for name, age_ms in ages_ms.items() if age_ms >= _HELD_MS}
 
     def _judge(self, probes: list[Probe]) -> None:
         """Derive the node's state from the age of the running probes."""
