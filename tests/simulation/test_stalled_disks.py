@@ -209,6 +209,25 @@ def test_voters_that_all_wait_for_their_metadata_log_begin_no_election():
     cluster.run_script(script())
 
 
+def test_a_node_that_has_waited_for_its_disk_does_not_count_the_cluster_as_punctual():
+    cluster = Cluster()
+
+    def script():
+        [stalled, *_] = yield from cluster.begin()
+        broker = cluster.machines[stalled].node.broker
+        punctuality = broker.controller_tasks.punctuality
+        yield lambda: punctuality.holds(broker.clock())
+        cluster.stall(stalled, blocks_loop=True)
+        yield 3.5
+        cluster.heal()
+        yield 5.0
+        assert not punctuality.holds(broker.clock())
+        yield 30.0
+        assert punctuality.holds(broker.clock())
+
+    cluster.run_script(script())
+
+
 def test_probation_doubles_and_ends_where_the_replica_is_needed():
     cluster = Cluster()
 

@@ -6,7 +6,8 @@ reports that it is busy (`network/busy_notice.py`), or when it is the observer a
 
 A hang says nothing about load, so a node that wakes from a hang does not count as late. All other nodes seem late to
 that node at first. It discards those observations as soon as it follows a leader of the quorum. A controller that is
-still in office keeps them, because the other voters would have replaced it in a punctual cluster.
+still in office keeps them, because the other voters would have replaced it in a punctual cluster. A wait for
+the node's own disk is no hang and is never discarded, because the other nodes may have waited for the same storage.
 
 Source: Dadgar et al., Lifeguard (2018), for the observer's own lateness.
 """
@@ -30,6 +31,7 @@ class Punctuality:
     def __init__(self, now_ms: int) -> None:
         self.from_ms = now_ms + _AFTER_START_MS
         self._busy_until_ms = 0
+        self._slow_ticks = 0
         self._from_before_hang_ms = self.from_ms
         self._waking_until_ms = 0
 
@@ -41,8 +43,15 @@ class Punctuality:
         """Note another node's busy notice."""
         self._busy_until_ms = now_ms + _REMEMBERED_MS
 
+    def note_slow_disk(self) -> None:
+        """Note, from any thread, that this node waits for its disk. The next ticks count as busy."""
+        self._slow_ticks = 2  # a tick that the disk has blocked still has the time from before the wait
+
     def note_tick(self, gap_ms: int, now_ms: int) -> None:
         """Note that this node runs, `gap_ms` after its previous tick."""
+        if self._slow_ticks:
+            self._slow_ticks -= 1
+            self.note_busy(now_ms)
         if gap_ms > LATE_MS:
             self.note_late(now_ms)
         if gap_ms >= _OWN_HANG_MS:

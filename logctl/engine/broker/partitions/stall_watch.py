@@ -159,6 +159,7 @@ class StallWatch:
         slow = [probe for probe in probes if probe.is_running and self._since(probe.begun_ms) >= _SLOW_MS]
         if slow:
             self._slow_ms = self._now_ms
+            self._broker.controller_tasks.punctuality.note_slow_disk()
         self._broker.metadata.waits_for_disk = self._probes[0] in slow  # the first directory has the metadata log
         have_passed = all(self._since(probe.passed_ms) <= _RECENT_MS for probe in probes)
         self.can_take_over = have_passed and self._since(self._slow_ms) > _SLOWNESS_REMEMBERED_MS
