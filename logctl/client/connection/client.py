@@ -30,6 +30,10 @@ _NEXT_ANSWER_AFTER_S: Final = 5.0
 _LEAST_PATIENCE_S: Final = 0.25
 _CONNECT_SHARE: Final = 6
 """One of several brokers may take this part of the time left to connect: a sixth."""
+_SILENCE_HINT: Final = (
+    "if the address is right, the broker's process may hang or its disk may have stalled: "
+    "check the node's log and, on a logctl node, the metric logctl_log_dir_stalled"
+)
 
 KeyT = TypeVar("KeyT")
 AnswerT = TypeVar("AnswerT")
@@ -417,6 +421,8 @@ def _no_answer(tried: list[Link], unnamed: Container[Address], deadline: Deadlin
         return failures[0]
     why = [str(link.failure or link.explain_silence(deadline.limit)) for link in tried]
     hints = [failure.hint for failure in failures if failure is not None and failure.hint]
+    if any(link.state in (State.SECURING, State.NEGOTIATING) for link in tried):
+        hints.append(_SILENCE_HINT)
     return Unreachable(
         "no broker could be reached: " + "; ".join(why),
         hints[0] if hints else "check the broker's address, and that the broker is running",

@@ -140,6 +140,7 @@ def test_a_server_without_an_answer_fails_at_the_timeout() -> None:
     with silent_port() as port:
         error = refused(f"127.0.0.1:{port}", timeout_s=0.3)
     assert "sent nothing within 0.3 s; is this a plaintext Kafka listener, and does its controller" in error.message
+    assert "may hang or its disk may have stalled" in error.hint
 
 
 def test_the_time_limit_in_a_message_is_rounded() -> None:
