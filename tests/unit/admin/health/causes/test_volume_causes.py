@@ -32,6 +32,7 @@ from logctl.admin.health.checks import judge
 from logctl.admin.health.findings import verdict
 from logctl.admin.nodes.damage import DiskStall, LogDirFault, StorageFaults
 from logctl.client.connection.link import Address
+from logctl.security.tls_refusals import hung_up
 
 RULES = {"orders": RetentionRules()}
 
@@ -200,6 +201,13 @@ def test_a_stalled_disk_is_one_cause_that_does_not_ask_for_a_start(view, stall, 
     assert (cause["title"], cause["severity"], cause["hint"]) == (title, level, stall.hint)
     assert "/data/b" in cause["detail"]
     assert not any(finding.hint.startswith("start the broker,") for finding in judge(view))
+
+
+@pytest.mark.parametrize(("node", "blames_tls"), [(2, False), (3, True)])
+def test_a_stalled_broker_that_disconnects_is_no_tls_problem(node, blames_tls):
+    view = SOUND._replace(storage_faults=StorageFaults(stalls=(DiskStall(2, "/data/b"),)))
+    _, note = causes(view, unread={"consumer groups": hung_up(str(BROKERS[node].address))})
+    assert ("TLS" in note["detail"] + note["hint"]) == blames_tls
 
 
 def with_full_brokers(brokers, size_mib):
