@@ -150,18 +150,19 @@ def test_a_partition_that_needs_the_stalled_replica_keeps_its_leader(size):
     cluster.run_script(script())
 
 
-def test_a_node_that_is_blocked_for_a_session_disconnects_its_clients_without_a_handover():
+@pytest.mark.parametrize("others_work", [True, False])
+def test_a_node_that_is_blocked_for_a_session_disconnects_its_clients_if_others_work(others_work):
     cluster = Cluster()
 
     def script():
         [leader] = yield from cluster.begin(1, min_insync_replicas="1")
         ended = []
         cluster.connect(leader, lambda data: None, lambda: ended.append(True))
-        cluster.stall(leader, blocks_loop=True)
+        cluster.stall(*([leader] if others_work else [1, 2, 3]), blocks_loop=True)
         yield 8.0
         assert not ended
         yield 3.0
-        assert ended
+        assert bool(ended) == others_work
         cluster.heal()
 
     cluster.run_script(script())

@@ -14,7 +14,8 @@ The probe identifies the disk, and returns at once if the cause is a large flush
 
 All directories share the flusher and the loop, so the node hands over the partitions of all. It then disconnects its
 clients, which would otherwise wait for their request timeout before they look for the new leaders. A controller of
-Apache Kafka knows no handover, but fences a node whose loop is blocked for a session, so that node disconnects too.
+Apache Kafka knows no handover, but fences a node whose loop is blocked for a session, so that node disconnects too,
+provided that another broker still answers.
 
 The watch counts its own ticks as time, so that a suspended process does not blame its disk.
 """
@@ -27,9 +28,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
+from logctl import __version__
 from logctl.engine.broker.partitions.directory_watch import write_probe_file
 from logctl.engine.broker.request import STALL_LANE
 from logctl.engine.log.disk import DiskFault
+from logctl.wire.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from logctl.wire.messages.report_stalled_disks import ReportStalledDisksRequest, ReportStalledDisksResponse
 
 if TYPE_CHECKING:
@@ -96,7 +99,7 @@ class StallWatch:
         tolerated_ms = self._session_ms if broker.settings.is_set(_SESSION) else 0
         self._stalled_after_ms = max(_STALLED_MS, tolerated_ms - _HELD_MS)
         self._now_ms = self._probation_ms = 0
-        self._asked_ms = self._slow_ms = self._stalled_ms = _LONG_AGO_MS
+        self._asked_ms = self._slow_ms = self._stalled_ms = self._peer_heard_ms = _LONG_AGO_MS
         self._last_stalled: list[str] = []
         self._running_since_ms: dict[tuple[str, int], int] = {}
         self._unanswered: set[int] = set()
@@ -137,7 +140,7 @@ class StallWatch:
                     self._start_probe(probe)
         if is_reporting:
             self._report()
-        is_session_over = held.get("loop", 0) > self._session_ms and not self._broker.is_alone
+        is_session_over = held.get("loop", 0) > self._session_ms and self._since(self._peer_heard_ms) <= _RECENT_MS
         is_blocked = is_session_over or ("loop" in held and self.is_metadata_outdated)
         # One tick after the response, the other brokers know the new leaders too.
         if self.stalled and (is_blocked or self._disconnected_offset < self._handover_offset):
@@ -206,7 +209,14 @@ class StallWatch:
         for node_id in sorted(nodes - self._unanswered) if len(nodes) > 1 else ():
             self._unanswered.add(node_id)
             lane = "controller" if node_id in voters else STALL_LANE
+            if self.stalled and node_id != broker.node_id and node_id in broker.image.brokers:
+                self._transport.ask(node_id, lane, ApiVersionsRequest("logctl", __version__), self._peer_answered)
             self._transport.ask(node_id, lane, report, partial(self._answered, node_id))
+
+    def _peer_answered(self, response: ApiVersionsResponse | None) -> None:
+        """Note that another broker works, even if it does not know ReportStalledDisks."""
+        if response is not None:
+            self._peer_heard_ms = self._now_ms
 
     def _answered(self, node_id: int, response: ReportStalledDisksResponse | None) -> None:
         self._unanswered.remove(node_id)
