@@ -19,6 +19,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
 
 _SET_ASIDE: Final = "a log that was damaged, or that the cluster no longer assigns to this broker"
+_ORPHANED: Final = "records of partitions that the metadata of a recovered quorum does not assign to this broker"
 _UNCONFIRMED: Final = "records that the leader lacks (unacknowledged, unless another node lost data or was restored)"
 
 
@@ -32,7 +33,9 @@ def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
     hint = "recover the records that you need (docs/guides/power-cut.md); removing the folder ends this finding"
     others: dict[tuple[int, str], list[str]] = {}
     for stray in view.storage_faults.strays:
-        if stray.is_loss:
+        if stray.is_loss and stray.offset < 0:
+            others.setdefault((stray.broker, _ORPHANED), []).append(stray.path)
+        elif stray.is_loss:
             partition = stray.path.rpartition("/")[2].rpartition(".")[0]
             cause = "the flush journal could not restore" if stray.is_from_journal else "a leader was elected without"
             offsets = f"offsets {stray.offset} to {stray.end_offset - 1}"
@@ -42,7 +45,11 @@ def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
             others.setdefault((stray.broker, _SET_ASIDE if stray.offset < 0 else _UNCONFIRMED), []).append(stray.path)
     for (broker, content), paths in others.items():
         sentence = f"{counted(len(paths), 'stray folder')} with {content}: {listed(paths, 3)}"
-        yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
+        if content == _ORPHANED:
+            again = "if the survivor was the wrong node, recover the quorum again (docs/guides/quorum-recovery.md)"
+            yield finding_of(FindingSeverity.WARNING, f"broker {broker}", sentence, f"{again}; otherwise {hint}")
+        else:
+            yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
 
 
 def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

@@ -11,6 +11,7 @@ from logctl.admin.health.causes.evidence import (
     Evidence,
     Unexplained,
     effects_of,
+    outside_recovered_quorum,
     severity_of,
     topic_of,
 )
@@ -235,6 +236,17 @@ def _state(evidence: Evidence, broker: int) -> str:
     return "does not answer" if node is None and broker in evidence.view.brokers else "is down"
 
 
+def _fenced_hint(evidence: Evidence, node_id: int) -> str:
+    if node_id in outside_recovered_quorum(evidence.view):
+        return (
+            "the node runs, but does not follow this recovered quorum. If the node was recovered with another "
+            "--survivor, the node belongs to a second cluster with the same id: stop all nodes, and run "
+            "`logctl cluster quorum-recover --config FILE --survivor NODE` with the same NODE on every machine. "
+            "Otherwise read the node's log"
+        )
+    return "the node runs, but the controller has fenced its broker: read the node's log for the reason"
+
+
 def _start_hint(evidence: Evidence, node_id: int) -> str:
     if isinstance(error := evidence.view.silent.get(node_id), OtherCluster):
         return error.with_hint()
@@ -244,7 +256,7 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
     if fault := evidence.view.storage_faults.stall_of(node_id) or _log_dir_fault(evidence.view, node_id):
         return fault.hint
     if node is None and node_id in evidence.view.storage_faults.running_fenced:
-        return "the node runs, but the controller has fenced its broker: read the node's log for the reason"
+        return _fenced_hint(evidence, node_id)
     if node_id in evidence.faults:
         return evidence.faults[node_id].hint
     if (error := _route_error(evidence, node_id)) and node_id not in evidence.machines:

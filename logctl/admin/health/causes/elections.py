@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.health.causes.evidence import Evidence, Unexplained, topic_of
+from logctl.admin.health.causes.evidence import Evidence, Unexplained, outside_recovered_quorum, topic_of
 from logctl.admin.health.causes.model import Cause, brokers_text, cause, change_remedy
 from logctl.admin.nodes.leaderless import why_leaderless
 from logctl.admin.wording import counted
@@ -24,7 +24,9 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
     unexplained.take(lambda finding: finding.check in _EXPLAINED and topic_of(finding) in topics)
     absent = {broker for partition in waiting for broker in partition.absent}
     first = "every replica runs, so"
-    if absent:
+    if outside := absent & outside_recovered_quorum(evidence.view):
+        first = f"to lose nothing, let {brokers_text(outside)} join the recovered quorum. If that is not possible,"
+    elif absent:
         first = f"to lose nothing, start {brokers_text(absent)} with all data intact. If that is not possible,"
     elif any(partition.incomplete for partition in waiting):
         first = "if the lost log directory still exists, put it back and restart its node. Then"
@@ -45,7 +47,7 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
         why_leaderless(waiting),
         hint=f"{first} elect the longest running replicas: records beyond their ends are then lost, if there were any",
         effects=effects,
-        remedies=[] if is_returning else [elect],
+        remedies=[] if is_returning or outside else [elect],
         variant="election",
         extent=len(waiting),
     )

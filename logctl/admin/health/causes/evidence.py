@@ -13,6 +13,7 @@ from logctl.admin.listings.cells import subject_text
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.wording import counted, listed
+from logctl.wire.generations import was_recovered_between
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
@@ -241,3 +242,11 @@ def topic_of(finding: HealthFinding) -> str:
 
 def finding_text(finding: HealthFinding) -> str:
     return finding.sentence if finding.subject == "cluster" else f"{subject_text(finding.subject)}: {finding.sentence}"
+
+
+def outside_recovered_quorum(view: ClusterView) -> set[int]:
+    """Return the fenced brokers that run, but do not fetch the metadata log of a quorum that was recovered."""
+    quorum = view.quorum
+    if quorum is None or not was_recovered_between(0, quorum.leader_epoch):
+        return set()
+    return set(view.storage_faults.running_fenced) - {node.node_id for node in (*quorum.voters, *quorum.observers)}

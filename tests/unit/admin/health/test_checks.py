@@ -324,6 +324,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ),
     (
         "stray-folders",
+        changed(storage_faults=StorageFaults(strays=(Stray(2, "/d/a-0.1f-stray", is_loss=True),))),
+        "warning",
+        "broker 2",
+        "recovered quorum",
+    ),
+    (
+        "stray-folders",
         changed(storage_faults=StorageFaults(strays=(Stray(2, "/d/a.b-0.1f-stray", 5, 9, is_loss=True),))),
         "warning",
         "partition a.b-0 on broker 2",

@@ -28,6 +28,7 @@ from logctl.admin.health.findings import verdict
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
+from logctl.admin.nodes.leaderless import LeaderlessPartition
 from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.connection.cluster_identity import OtherCluster
 from logctl.client.routing import PartitionReassignment, refusal
@@ -47,6 +48,15 @@ def test_a_sound_cluster_has_no_cause():
 def test_a_hosted_broker_is_not_to_be_started_on_its_machine():
     [cause] = causes(WITHOUT_2._replace(refused_commands=("node decommission",)))
     assert "its status page" in cause["hint"]
+
+
+@pytest.mark.parametrize(("epoch", "is_recovered"), [(1, False), (10_000_001, True)])
+def test_a_running_broker_outside_a_recovered_quorum_is_to_join_before_any_election(epoch, is_recovered):
+    alone = SOUND.quorum._replace(leader_epoch=epoch, voters=SOUND.quorum.voters[:1], observers=())
+    faults = StorageFaults(running_fenced=frozenset({2}), leaderless=(LeaderlessPartition("a", 0, 1, 5, (2,), ()),))
+    found = causes(WITHOUT_2._replace(quorum=alone, storage_faults=faults, topics=topic("a", 1, isr=())))
+    assert any("quorum-recover" in cause["hint"] for cause in found) == is_recovered
+    assert any("--unclean" in command for cause in found for command in commands(cause)) != is_recovered
 
 
 def test_a_dead_broker_is_one_cause_with_its_effects():
