@@ -59,7 +59,7 @@ from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.log.log import Log
 from logctl.engine.quorum.raft import Timing
 from logctl.engine.quorum.voters import VoterEndpoint
-from logctl.engine.storage.meta_properties import JOINS, Identity
+from logctl.engine.storage.meta_properties import JOINS, LOG_DISCARDED, Identity
 from logctl.tier.names import URL_SETTING
 from logctl.wire.errors import WireError
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest, Feature
@@ -178,6 +178,7 @@ class NodeComponents:
             voters=tuple(sorted(voter.node_id for voter in settings.voters)),
             directory_id=directory_id,
             joins=must_join or settings.joins,
+            was_discarded=must_join and disk.read_file(f"{path}/{JOINS}") == LOG_DISCARDED,
             jitter=self._jitter,
             timing=Timing(
                 settings.integer("controller.quorum.election.timeout.ms"),
@@ -304,7 +305,7 @@ class NodeComponents:
         self._take_dynamic_settings(image)
         self.broker.authorization.is_loaded = True
         if self.settings.is_broker:
-            yield from self.replicas.starting(image, self._clock())
+            yield from self.replicas.starting(image, self._clock(), self.directories[0].path)
             self.broker.log_ends.start(image)
             self.broker.copy_replicas(copying_pace(self.settings))
             for coordinator in self.broker.coordinators:

@@ -11,7 +11,7 @@ from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.loader import DIRECTORY
 from logctl.engine.broker.metadata.metadata_log import MetadataLog
 from logctl.engine.controller.decision import ControllerSettings
-from logctl.engine.log.strays import Truncation
+from logctl.engine.log.strays import RECOVERED, Truncation
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
 from logctl.engine.simulation.disk import ProcessEnds
 from logctl.engine.simulation.machine import CLUSTER
@@ -29,9 +29,9 @@ def stored(disk):
     return read_stopped_log(disk, f"{LOG_DIR}/{DIRECTORY}")
 
 
-def make_survivor(disk):
+def make_survivor(disk, source=None, epoch=GENERATION_EPOCHS):
     voter = VoterNode(1, read_identity(disk, LOG_DIR).directory_id, (VoterEndpoint(BETWEEN_NODES, "10.0.0.1", 9093),))
-    continue_log(disk, LOG_DIR, stored(disk), VoterSet([voter]), epoch=GENERATION_EPOCHS, rules=RULES, now_ms=0)
+    continue_log(disk, LOG_DIR, source or stored(disk), VoterSet([voter]), epoch=epoch, rules=RULES, now_ms=0)
 
 
 def discard(disk):
@@ -167,3 +167,55 @@ def test_an_interruption_leaves_the_old_log_or_the_new_log_with_an_archive(rewri
             metadata.start()
             assert (metadata.epoch, list(metadata.image.topics)) == (GENERATION_EPOCHS + 1, ["orders"])
     assert changes > 3
+
+
+@pytest.mark.parametrize("emptied", [(), (2, 3)])
+def test_fixed_voters_begin_no_log_and_log_no_repeats_if_a_log_was_discarded(emptied):
+    cluster = Outage()
+
+    def script():
+        yield from start_with_topic(cluster, [1, 2, 3])
+        yield from cluster.stop(1, 2, 3)
+        for machine in cluster.machines.values():
+            discard(machine.disk)
+        empty_disks(cluster, *emptied)
+        cluster.start(1, 2, 3)
+        yield 10.0
+        kinds = []
+        cluster.node_logged = lambda machine, kind: kinds.append(kind)
+        yield 10.0
+        assert [node.parts.metadata.log_end for node in cluster.nodes] == [0, 0, 0]
+        assert "metadata" not in kinds
+
+    cluster.run_script(script())
+
+
+@pytest.mark.parametrize("is_orphan", [True, False])
+def test_only_logs_that_a_recovery_set_aside_are_a_loss_and_return_with_their_topic(is_orphan):
+    cluster = Outage()
+
+    def recover(source, generation):
+        make_survivor(cluster.machines[1].disk, source, generation * GENERATION_EPOCHS)
+        for node_id in (2, 3):
+            discard(cluster.machines[node_id].disk)
+        cluster.start(1, 2, 3)
+
+    def script():
+        yield cluster.all_unfenced
+        stale = stored(cluster.machines[1].disk)
+        yield from start_with_topic(cluster, [1, 2, 3])
+        yield from cluster.write(1, 1, 2)
+        yield from cluster.stop(1, 2, 3)
+        complete = stored(cluster.machines[1].disk)
+        recover(stale, 1)
+        if not is_orphan:
+            cluster.machines[3].disk.remove(f"{LOG_DIR}/{RECOVERED}")
+        yield lambda: all(map(cluster.strays, (1, 2, 3)))
+        assert cluster.strays(1) == [(Truncation(-1, -1, is_loss=True), [1, 2])]
+        yield from cluster.stop(1, 2, 3, how="stop")
+        recover(complete, 2)
+        yield in_sync(cluster)
+        assert cluster.served() == [1, 2]
+        assert list(map(cluster.strays, (1, 2, 3))) == [[], [], [] if is_orphan else [(None, [1, 2])]]
+
+    cluster.run_script(script())

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from logctl.local.bundled.recovery import Recovery, StoppedNode
 
 _KIND: Final = "metadata-log"
+_LOST_RECORDS: Final = "records and group offsets that only lost disks held are lost"
 
 
 class RecoveryArguments(TypedDict):
@@ -50,10 +51,26 @@ class RecoverQuorum(NamedTuple):
 
     def resolve(self, session: Session) -> ReadyPlan:
         config, data, copied = (path and os.path.abspath(path) for path in (self.config, self.data, self.metadata_log))
+        if config and self.survivor is None and not copied:
+            return ReadyPlan(_inspection(config))
         arguments = RecoveryArguments(
             config=config, data=data, survivor=self.survivor, metadata_log=copied, port=self.port
         )
         return ReadyPlan(_plan(_recovery(arguments), arguments))
+
+
+def _inspection(config: str) -> Plan:
+    """Return a plan without steps that says where the node's log ends."""
+    from logctl.local.bundled.recovery import node_of_config
+
+    node, identity = node_of_config(config)
+    note = (
+        f"{node.log_end_text}. Compare this line on all machines, and give the node with the highest epoch, and then "
+        f"the highest offset, as --survivor. In a recovery, later metadata changes are lost, and {_LOST_RECORDS}. "
+        "No --survivor was given"
+    )
+    wants = SnapshotRequest(resources=(_resource(node),))
+    return Plan("inspect the metadata log", notes=(note,), cluster_id=identity.cluster_id, wants=wants)
 
 
 def _recovery(arguments: RecoveryArguments) -> Recovery:
@@ -74,6 +91,8 @@ def _plan(recovery: Recovery, arguments: RecoveryArguments) -> Plan:
     wants = SnapshotRequest(resources=tuple(map(_resource, recovery.nodes)))
     if not pending:
         note = "the nodes here are ready to start in the recovered quorum"
+        if recovery.source is None:
+            note = f"{_contacts_text(recovery)}. The node has no metadata log to remove"
         return Plan(title, notes=(note,), cluster_id=recovery.cluster_id, wants=wants)
     changes = tuple(
         Change(
@@ -87,6 +106,18 @@ def _plan(recovery: Recovery, arguments: RecoveryArguments) -> Plan:
     step = Step(recover.name, sentence, arguments, Risk.DESTRUCTIVE)
     warnings = tuple(_warnings(recovery, is_moved=arguments["port"] is not None))
     return Plan(title, changes, (step,), (), warnings, recovery.cluster_id, wants, tuple(_summary(recovery)))
+
+
+def _contacts_text(recovery: Recovery) -> str:
+    """Say where the node will look for a survivor on another machine, whose address may have changed."""
+    (node,), survivor = recovery.nodes, recovery.survivor_id
+    text = f"node {node.node_id} will look for the quorum only at {', '.join(node.contacts)}"
+    voter = node.log.voters.get(survivor)
+    stored = [endpoint.address for endpoint in voter.addresses] if voter else []
+    if stored and set(stored).isdisjoint(node.contacts):
+        text += f", but node {survivor} was last at {stored[0]}"
+    setting = "controller.quorum.voters" if node.settings.voters else "controller.quorum.bootstrap.servers"
+    return f"{text}: unless node {survivor} has one of the addresses in {setting}, add its address before the start"
 
 
 def _step_text(recovery: Recovery, node: StoppedNode) -> str:
@@ -105,13 +136,17 @@ def _summary(recovery: Recovery) -> Iterator[str]:
 
 
 def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[str]:
+    from logctl.local.bundled.recovery import end_text
+
     source, survivor = recovery.source, recovery.survivor_id
-    end = f"epoch {source.epoch}, offset {source.end_offset}" if source else f"the end of node {survivor}'s log"
+    end = end_text(source) if source else f"the end of node {survivor}'s log"
     yield (
         f"any changes to topics, settings, users and ACLs after {end} are lost; records that do not fit the recovered "
         "metadata are kept in stray folders"
     )
+    yield _LOST_RECORDS
     if source is None:
+        yield _contacts_text(recovery)
         return
     if recovery.layout is None:
         yield f"give --survivor {survivor} on every machine: a second survivor would start a second cluster"

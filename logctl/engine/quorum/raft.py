@@ -133,7 +133,7 @@ class RaftNode:
         self.directory_id = directory_id
         self.voter_set = voters
         self.log = log
-        self.may_begin_log = True
+        self.may_begin_log, self.was_log_discarded = True, False
         self.timing = timing or Timing()
         self.epoch = state.epoch
         self.high_watermark: int | None = None
@@ -390,7 +390,7 @@ class RaftNode:
 
     def _win_pre_vote(self, role: ProspectiveState, now_ms: int) -> None:
         is_unanimous = len(role.granted) == len(self.voters)
-        if not (self.log.end_offset or self.may_begin_log or is_unanimous):  # if all logs are empty, no quorum exists
+        if not (self.log.end_offset or self.may_begin_log or (is_unanimous and not self.was_log_discarded)):
             return
         if self._first_election is None or is_unanimous:
             self._begin_election(now_ms)
@@ -425,6 +425,8 @@ class RaftNode:
         if self._first_election is not None:
             self._first_election.log_ends[source] = vote.last_epoch, vote.last_offset
         granted = vote.epoch == self.epoch and self._may_be_voter(source) and self._would_grant(source, vote)
+        if self.was_log_discarded and not vote.last_offset:
+            granted = False  # empty logs on all voters mean a new cluster, except after a recovery
         if granted and not self._may_support(vote):
             granted = False
             waits = "has an empty metadata log, and votes only for the longest log once the other voters run"

@@ -9,8 +9,9 @@ node starts only on directories with the expected ids; all others are left uncha
 Where the metadata log names the voters (kraft.version 1), the directory of a first voter begins with a snapshot at
 offset 0 that does so, as `kafka-storage format --standalone` and `--initial-controllers` write it.
 
-A directory that is to join an existing quorum has the empty file `.logctl-joins`. Its node never begins a metadata log,
+A directory that is to join an existing quorum has the file `.logctl-joins`. Its node never begins a metadata log,
 unless the settings fix the voters and all voters report an empty log: Apache Kafka formats a new cluster in that way.
+A node whose log a recovery has discarded neither begins such a log nor votes for its beginning.
 """
 
 from __future__ import annotations
@@ -32,6 +33,8 @@ from logctl.wire.primitives import uuid_from_text, uuid_text
 META_PROPERTIES: Final = "meta.properties"
 LOCK: Final = ".lock"
 JOINS: Final = ".logctl-joins"
+LOG_DISCARDED: Final = b"log discarded\n"
+"""The content of JOINS after a recovery, which proves that the cluster is not new."""
 DEFAULT_FEATURES: Final[Mapping[str, int]] = {
     "metadata.version": NEWEST_METADATA_LEVEL,
     "eligible.leader.replicas.version": 1,

@@ -28,10 +28,11 @@ from logctl.engine.controller.decision import Controller, ControllerSettings
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.replay import apply
 from logctl.engine.log.disk import Disk
+from logctl.engine.log.strays import RECOVERED
 from logctl.engine.quorum.election_state import FILE_NAME as STATE_FILE
 from logctl.engine.quorum.election_state import DamagedState, ElectionState, decode_state, encode_state
 from logctl.engine.quorum.voters import VotersAtOffset, VoterSet
-from logctl.engine.storage.meta_properties import mark_joining
+from logctl.engine.storage.meta_properties import JOINS, LOG_DISCARDED
 from logctl.wire.generations import was_recovered_between
 
 _DISCARDED: Final = f"discarded_metadata-0.{'0' * 32}-delete"
@@ -47,6 +48,7 @@ class StoppedLog(NamedTuple):
     seen_epoch: int = 0
     image: Image = Image()
     voters: VoterSet = VoterSet()
+    last_append_ms: int = 0
 
     @property
     def is_superseded(self) -> bool:
@@ -56,12 +58,12 @@ class StoppedLog(NamedTuple):
 
 def read_stopped_log(disk: Disk, path: str) -> StoppedLog:
     """Read the folder of a metadata log without changing a file. Raises OperationFailed, DiskFault."""
-    image, end, voters = peek_log(disk, path)
+    image, end, voters, last_append_ms = peek_log(disk, path)
     seen_epoch = end.epoch
     if disk.exists(f"{path}/{STATE_FILE}"):
         with suppress(DamagedState):
             seen_epoch = max(seen_epoch, decode_state(disk.read_file(f"{path}/{STATE_FILE}")).epoch)
-    return StoppedLog(end.epoch, end.end_offset, seen_epoch, image, voters)
+    return StoppedLog(end.epoch, end.end_offset, seen_epoch, image, voters, last_append_ms)
 
 
 def archive_path(disk: Disk, log_dir: str) -> str:
@@ -86,6 +88,7 @@ def continue_log(
     disk.mkdirs(path)
     disk.sync_dir(log_dir)
     _archive(disk, log_dir)
+    disk.write_file(f"{log_dir}/{RECOVERED}", b"")
     end = OffsetAndEpoch(max(source.end_offset, read_stopped_log(disk, path).end_offset) + epoch, epoch)
     controller = Controller(source.image.transaction_start or source.image, now_ms, end.end_offset, bytes, rules)
     controls = controls_of(VotersAtOffset(-1, NEWEST_KRAFT_VERSION, voters))
@@ -114,7 +117,8 @@ def discard_log(disk: Disk, log_dir: str) -> None:
     """Archive and remove the node's metadata log, so that the node joins the recovered quorum. Raises DiskFault."""
     discarded = f"{log_dir}/{_DISCARDED}"
     _archive(disk, log_dir)
-    mark_joining(disk, log_dir, joins=True)
+    disk.write_file(f"{log_dir}/{RECOVERED}", b"")
+    disk.write_file(f"{log_dir}/{JOINS}", LOG_DISCARDED)
     disk.rename(f"{log_dir}/{DIRECTORY}", discarded)
     disk.sync_dir(log_dir)
     for name in disk.listdir(discarded):

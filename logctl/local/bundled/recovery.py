@@ -12,6 +12,7 @@ import socket
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -27,7 +28,7 @@ from logctl.engine.network.clock import wall_ms
 from logctl.engine.quorum.majority import majority
 from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterEndpoint, VoterNode, VoterSet
 from logctl.engine.storage.log_dir_setup import JOINING, LogDirSetup, voter_endpoints
-from logctl.engine.storage.meta_properties import check_identity, read_identity
+from logctl.engine.storage.meta_properties import Identity, check_identity, read_identity
 from logctl.engine.storage.quorum_recovery import StoppedLog, archive_path, continue_log, discard_log, read_stopped_log
 from logctl.local.bundled.settings import with_new_ports
 from logctl.local.bundled.several_nodes import start_of
@@ -39,6 +40,12 @@ _CONNECT_TIMEOUT_S: Final = 3.0
 _DYNAMIC_VOTERS_SINCE: Final = 21
 """metadata.version 3.9-IV0."""
 _DISK: Final = RealDisk()
+
+
+def end_text(log: StoppedLog) -> str:
+    """Return the position and the time of a log's last entry."""
+    written = datetime.fromtimestamp(log.last_append_ms // 1000, UTC)
+    return f"epoch {log.epoch}, offset {log.end_offset} (written {written:%Y-%m-%d %H:%M:%S} UTC)"
 
 
 class StoppedNode(NamedTuple):
@@ -53,7 +60,15 @@ class StoppedNode(NamedTuple):
     def log_end_text(self) -> str:
         if not self.log.end_offset:
             return f"node {self.node_id} has no metadata log"
-        return f"the metadata log of node {self.node_id} ends in epoch {self.log.epoch} at offset {self.log.end_offset}"
+        return f"the metadata log of node {self.node_id} ends at {end_text(self.log)}"
+
+    @property
+    def contacts(self) -> list[str]:
+        """The addresses of other nodes at which the node looks for the quorum while it has no metadata log."""
+        settings = self.settings
+        named = {VoterEndpoint("", seed.host, seed.port).address for seed in settings.seeds}
+        named |= {VoterEndpoint("", voter.host, voter.port).address for voter in settings.voters}
+        return sorted(named - {own.address for own in voter_endpoints(settings)} if settings.is_controller else named)
 
     @property
     def archive(self) -> str:
@@ -122,8 +137,8 @@ def log_of(log_dir: str) -> StoppedLog:
     return read_stopped_log(_DISK, f"{log_dir}/{DIRECTORY}")
 
 
-def plan_for_config(config: str, survivor_id: int | None, copied_log: str | None) -> Recovery:
-    """Plan the recovery of the node of a settings file. Raises LogctlError."""
+def node_of_config(config: str) -> tuple[StoppedNode, Identity]:
+    """Read the stopped node of a settings file. Raises LogctlError."""
     node = _stopped_node(Settings.of(read_config(config)))
     if (identity := read_identity(_DISK, node.log_dir)) is None:
         raise UsageError(
@@ -131,16 +146,23 @@ def plan_for_config(config: str, survivor_id: int | None, copied_log: str | None
             f"for an emptied disk, run `logctl node format --config {config} --cluster-id ID --no-initial-controllers`",
         )
     check_identity(node.log_dir, identity, None, node.node_id)
+    return node, identity
+
+
+def plan_for_config(config: str, survivor_id: int | None, copied_log: str | None) -> Recovery:
+    """Plan the recovery of the node of a settings file. Raises LogctlError."""
     if survivor_id is None:
-        raise UsageError(
-            f"--config needs --survivor NODE; {node.log_end_text}",
-            "compare this line on all machines. The longest log has the highest epoch, and then the highest offset: "
-            "give that node as --survivor on every machine",
-        )
+        raise UsageError("a recovery with --config needs --survivor NODE", "give the same node on every machine")
+    node, identity = node_of_config(config)
     if survivor_id != node.node_id:
         if copied_log:
             raise UsageError("--metadata-log applies only to the survivor", "leave the option out on other machines")
         _check_follower(node, survivor_id)
+        if not node.contacts:
+            raise UsageError(
+                f"{config} names no other controller, so node {node.node_id} would not find node {survivor_id}",
+                f"add the controller address of node {survivor_id} to controller.quorum.bootstrap.servers",
+            )
         return Recovery(identity.cluster_id, [node], survivor_id)
     if not node.settings.is_controller:
         raise UsageError(
@@ -206,8 +228,12 @@ def _stopped_node(settings: Settings) -> StoppedNode:
 
 def _source(survivor: StoppedNode, copied_log: str | None, cluster_id: str) -> StoppedLog:
     """Return the log that is to continue. Raises LogctlError if that log cannot."""
-    if copied_log and (identity := read_identity(_DISK, os.path.dirname(copied_log))):
-        check_identity(copied_log, identity, cluster_id, None)
+    identity = read_identity(_DISK, os.path.dirname(copied_log)) if copied_log else None
+    if identity and identity.cluster_id != cluster_id:
+        raise UsageError(
+            f"{copied_log} belongs to cluster {identity.cluster_id}, not to cluster {cluster_id}",
+            f"give --metadata-log the folder {DIRECTORY} of a node of cluster {cluster_id}",
+        )
     source = read_stopped_log(_DISK, copied_log) if copied_log else survivor.log
     if not source.image.metadata_version:
         raise OperationFailed(

@@ -149,7 +149,7 @@ def _refuse_lost_majority(folder: Path, layout: ClusterLayout) -> None:
     voters, newest = VoterSet(), (0, 0)
     for node in local_nodes.nodes_in(folder):
         with suppress(LogctlError):  # the node's start reports a damaged log
-            _, end, stored = peek_log(RealDisk(), f"{node.log_dir}/{DIRECTORY}")
+            _, end, stored, _ = peek_log(RealDisk(), f"{node.log_dir}/{DIRECTORY}")
             if (end.epoch, end.end_offset) > newest:
                 voters, newest = stored, (end.epoch, end.end_offset)
     lost = [str(node_id) for node_id in emptied if node_id in voters]

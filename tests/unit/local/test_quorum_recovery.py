@@ -38,7 +38,9 @@ class Node:
     def open(self):
         settings, disk, paths = Settings.of(read_config(str(self.config))), RealDisk(), [str(self.log_dir)]
         identities = open_directories(disk, paths)
-        return NodeComponents(settings, disk, paths, identities, log_event=print, new_uuid=new_uuid, clock=int)
+        return NodeComponents(
+            settings, disk, paths, identities, log_event=print, new_uuid=new_uuid, clock=lambda: 86_400_000
+        )
 
     def elects_itself(self):
         metadata = self.open().metadata
@@ -90,7 +92,13 @@ def test_a_new_address_is_logged_and_then_stored_once(node):
 
 def test_previews_and_refusals_change_nothing(node):
     before = log_of(str(node.log_dir))
-    codes = {"-y": 2, "--survivor 7 -y": 2, "--survivor 1 --port 1": 2, "--survivor 1": 5, "--survivor 1 --dry-run": 0}
+    codes = {
+        "--metadata-log x": 2,
+        "--survivor 7 -y": 2,
+        "--survivor 1 --port 1": 2,
+        "--survivor 1": 5,
+        "--survivor 1 --dry-run": 0,
+    }
     assert {words: node.recover(*words.split()).code for words in codes} == codes
     assert node.recover("--survivor", "1", "-y", env={"LOGCTL_READ_ONLY": "1"}).code == 5
     with socket.create_server(("127.0.0.1", node.port)):
@@ -104,3 +112,27 @@ def test_an_emptied_controller_continues_from_a_copied_log(node, tmp_path):
     assert emptied.recover("--survivor", "1", "-y").code == 1
     assert emptied.recover("--survivor", "1", "-y", "--metadata-log", f"{node.log_dir}/__cluster_metadata-0").code == 0
     assert emptied.elects_itself()
+
+
+@pytest.mark.parametrize("words", ["", "--dry-run", "--survivor 1 --dry-run"])
+def test_a_preview_gives_the_time_of_the_last_entry_and_warns_of_lost_records(node, words):
+    done = node.recover(*words.split())
+    assert done.code == 0
+    assert all(text in done.out + done.err for text in ("written 1970-01-02 00:00:00 UTC", "records and group offsets"))
+
+
+def test_another_node_needs_the_address_of_the_survivor(tmp_path):
+    node = Node(tmp_path, "--no-initial-controllers")
+    assert "names no other controller" in node.recover("--survivor", "3", "-y").err
+    other = f"127.0.0.2:{node.port}"
+    node.config.write_text(f"{node.config.read_text().rstrip()},{other}\n")
+    done = node.recover("--survivor", "3", "-y")
+    assert f"only at {other}: unless node 3" in done.out + done.err
+
+
+def test_the_log_of_another_cluster_is_refused(node, tmp_path):
+    other = Node(tmp_path / "other", "--standalone")
+    identity = other.log_dir / "meta.properties"
+    identity.write_text(identity.read_text().replace("A" * 22, "Q" * 22))
+    done = node.recover("--survivor", "1", "--metadata-log", f"{other.log_dir}/__cluster_metadata-0")
+    assert f"of a node of cluster {'A' * 22}" in done.err

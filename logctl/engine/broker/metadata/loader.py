@@ -133,23 +133,26 @@ def _check_end(disk: Disk, log_dir: str, replay: _Replay) -> None:
         )
 
 
-def peek_log(disk: Disk, path: str) -> tuple[Image, OffsetAndEpoch, VoterSet]:
-    """Return the image, the end and the stored voters of the metadata log in this folder, with no file changed. Raises
-    OperationFailed and DiskFault."""
+def peek_log(disk: Disk, path: str) -> tuple[Image, OffsetAndEpoch, VoterSet, int]:
+    """Return the image, the end, the stored voters and the last entry's time in ms of the metadata log in this folder,
+    with no file changed. Raises OperationFailed and DiskFault."""
     voters, start = VoterHistory(), OffsetAndEpoch(0, 0)
     if not disk.exists(path):
-        return Image(), start, voters.voters
+        return Image(), start, voters.voters, 0
     snapshot, image, _ = _readable_snapshot(disk, path, voters)
     start = snapshot or start
     replay = _Replay(disk, path, start.end_offset, image, voters)
     replay.run()
-    return replay.image, OffsetAndEpoch(replay.end, max(start.epoch, replay.last_epoch)), voters.voters
+    last_ms = replay.last_append_ms
+    if snapshot and not last_ms:
+        last_ms = decode_snapshot(disk.read_file(f"{path}/{snapshot.file_name}")).last_append_ms
+    return replay.image, OffsetAndEpoch(replay.end, max(start.epoch, replay.last_epoch)), voters.voters, last_ms
 
 
 def peek_image(disk: Disk, log_dir: str) -> Image:
     """The image of a directory, with no file changed; that of its first records before the first start. Raises
     OperationFailed and DiskFault."""
-    image, _, _ = peek_log(disk, f"{log_dir}/{DIRECTORY}")
+    image, *_ = peek_log(disk, f"{log_dir}/{DIRECTORY}")
     if image.metadata_version:
         return image
     draft = Draft()
@@ -305,7 +308,7 @@ class _Replay:
         self.image = image
         self.voters = voters
         self.start = self.end = start
-        self.bytes = self.last_epoch = 0
+        self.bytes = self.last_epoch = self.last_append_ms = 0
         self.damage = ""
         self._disk = disk
         self._path = path
@@ -334,7 +337,7 @@ class _Replay:
             if header[0] + header[6] >= self.start:
                 pending.append((position, header[1] + 12))
         for batch in self._read(path, pending):
-            self.last_epoch = batch.header.leader_epoch
+            self.last_epoch, self.last_append_ms = batch.header.leader_epoch, batch.header.max_timestamp
             if batch.controls:
                 check_controls(batch.controls, path)
                 note_batch(self.voters, batch)

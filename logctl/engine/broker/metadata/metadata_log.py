@@ -139,6 +139,7 @@ class MetadataLog:
         voters: tuple[int, ...] = (),
         directory_id: bytes = ANY_DIRECTORY,
         joins: bool = False,
+        was_discarded: bool = False,
         jitter: Callable[[int], int] = lambda limit: 0,
         timing: Timing | None = None,
         options: Options | None = None,
@@ -158,8 +159,10 @@ class MetadataLog:
         state = read_election_state(disk, self._path, self._view.last_epoch, stored.voters.voters, stored.notes)
         self.raft = RaftNode(node_id, stored.voters.voters, self._view, state, jitter, timing, directory_id)
         self.raft.may_begin_log = not joins or stored.voters.are_in_the_log
+        self.raft.was_log_discarded = was_discarded
         if reason := superseded_reason(self.raft, state.leader_id):
             raise OperationFailed(reason)
+        self._recent_raft_lines: deque[str] = deque(maxlen=4)
         self.log = stored.log
         self._flushed_mark = FlushedMark(self.log)
         self.image = stored.image if self.raft.is_alone else stored.base
@@ -468,11 +471,15 @@ class MetadataLog:
             if reason := superseded_reason(self.raft, ready.state.leader_id):
                 self._stop_for(reason)
                 return
-        self.notes += [message[0].upper() + message[1:] for message in ready.log_lines]
+        for line in ready.log_lines:
+            if line not in self._recent_raft_lines:  # a voter without a majority starts a pre-vote every second
+                self._recent_raft_lines.append(line)
+                self.notes.append(line[0].upper() + line[1:])
         if ready.leader_change is not None:
             self._take_office(ready.leader_change)
         self.outbox += ready.messages
         if ready.high_watermark is not None:
+            self._recent_raft_lines.clear()
             self._commit_soon(ready.high_watermark)
         if self._waiting and not self.is_leader:
             self._give_up(WireError(errors.NOT_CONTROLLER, "This node does not lead the metadata quorum any more"))

@@ -18,7 +18,7 @@ The settings of a topic are worked out once for all its partitions, and again wh
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
@@ -39,7 +39,7 @@ from logctl.engine.log.intact import has_epochs_of, intact_tail
 from logctl.engine.log.log import Log
 from logctl.engine.log.restored_segments import set_aside_bases
 from logctl.engine.log.segment import OpenFiles
-from logctl.engine.log.strays import stray_path
+from logctl.engine.log.strays import ORPHAN_FILE, RECOVERED, Orphan, list_strays, mark_orphan, read_orphan, stray_path
 from logctl.tier.metadata_configs import LEAST_LIMITS
 from logctl.tier.names import METADATA_TOPIC
 
@@ -85,6 +85,10 @@ class LogLoader:
         self._image = Image()
         self._defaults = defaults_of(self._image)
         self._configs: dict[str, LogConfig] = {}
+        self._recovery_mark = ""
+        """The path of the file RECOVERED, only during the first start after a recovery of the quorum."""
+        self._returned: set[LogPosition] = set()
+        """Former orphans, which the last orderly stop did not close."""
 
     def follow(self, image: Image) -> None:
         """From now on logs get the settings of this image."""
@@ -113,11 +117,13 @@ class LogLoader:
         return known
 
     def find(
-        self, directories: Iterable[LogDir], image: Image, node_id: int
+        self, directories: Sequence[LogDir], image: Image, node_id: int, metadata_dir: str | None
     ) -> Generator[None, None, dict[LogPosition, LogDir]]:
         """Every log on disk and the directory it lies in, found a portion at a time. Of two with one name, which a
         crash in the middle of a move leaves, the one counts that the image names, else the first; the other is set
-        aside."""
+        aside. After a recovery of the quorum, orphans that the image assigns to the node become logs again."""
+        if metadata_dir and self._disk.exists(mark := f"{metadata_dir}/{RECOVERED}"):
+            self._recovery_mark = mark
         lying: dict[LogPosition, LogDir] = {}
         for directory in directories:
             for count, listed in enumerate(directory.logs(), 1):
@@ -126,7 +132,7 @@ class LogLoader:
                 place = (self._owner(listed, directory) or listed) if directory.ignores_case else listed
                 topic = image.topics.get(place.topic)
                 if topic is not None and self._topic_id(directory.path_of(place)) not in (None, topic.topic_id):
-                    self.set_aside(place, directory, _OF_ANOTHER_TOPIC)
+                    self.set_aside(place, directory, _OF_ANOTHER_TOPIC, is_orphan=bool(self._recovery_mark))
                     continue
                 other = lying.setdefault(place, directory)
                 if other is not directory:
@@ -136,7 +142,44 @@ class LogLoader:
                     kept, spare = (directory, other) if named == directory.directory_id else (other, directory)
                     lying[place] = kept
                     self.set_aside(place, spare, f"also exists in {kept.path}")
+        for directory in directories:
+            if self._recovery_mark and not directory.failed:
+                try:
+                    yield from self._take_back_orphans(directory, node_id, lying)
+                except DiskFault as fault:
+                    self._log_event("disk", f"{fault.message}. {fault.hint}")
         return lying
+
+    def _take_back_orphans(self, directory: LogDir, node_id: int, lying: dict[LogPosition, LogDir]) -> Iterator[None]:
+        """Add to `lying` the longest orphan of each of the node's partitions that has no log. Raises DiskFault."""
+        disk = self._disk
+        orphans = [orphan for path, _ in list_strays(disk, directory.path) if (orphan := read_orphan(disk, path))]
+        for orphan in sorted(orphans, key=lambda orphan: -orphan.recovery_point):
+            topic = self._image.topic_by_id(self._topic_id(orphan.path) or b"")
+            if topic is None or orphan.partition not in topic.partitions:
+                continue
+            place = LogPosition(topic.name, orphan.partition)
+            if place in lying or node_id not in topic.partitions[place.partition].replicas:
+                continue
+            directory.expect(place, orphan.start_offset)
+            disk.rename(orphan.path, directory.path_of(place))
+            lying[place] = directory
+            self._returned.add(place)
+            disk.sync_dir(directory.path)
+            disk.remove(f"{directory.path_of(place)}/{ORPHAN_FILE}")
+            self._log_event("recovery", f"{place.folder} is assigned to this node again: {orphan.path} is its log")
+            yield
+
+    def set_aside_unassigned(self, logs: Mapping[LogPosition, LogDir]) -> None:
+        """Set aside the logs that `find` has found and the image does not assign to the node, which ends the start."""
+        mark, self._recovery_mark = self._recovery_mark, ""
+        for place, directory in logs.items():
+            self.set_aside(place, directory, "belongs to no topic of this cluster", is_orphan=bool(mark))
+        if mark:
+            with suppress(DiskFault):  # the next start tries again
+                for path in sorted({directory.path for directory in logs.values()}):
+                    self._disk.sync_dir(path)
+                self._disk.remove(mark)
 
     def _owner(self, place: LogPosition, directory: LogDir) -> LogPosition | None:
         """Return the existing partition that owns the folder with this name, on a volume that ignores case."""
@@ -224,7 +267,7 @@ class LogLoader:
             topic_id=topic_id,
             config=self.config(place.topic),
             now_ms=now_ms,
-            clean=directory.clean and closed_at is None,
+            clean=directory.clean and closed_at is None and place not in self._returned,
             recovery_point=directory.recovery_point(place) if closed_at is None else closed_at,
             log_start_offset=directory.start_offset(place),
             is_synced=directory.is_synced,
@@ -253,12 +296,16 @@ class LogLoader:
         for note in notes:
             self._log_event("recovery", note)
 
-    def set_aside(self, place: LogPosition, directory: LogDir, why: str) -> None:
+    def set_aside(self, place: LogPosition, directory: LogDir, why: str, *, is_orphan: bool = False) -> None:
         """Rename a log's folder so that it is not taken for one, and write that to the node's log."""
         target = stray_path(directory.path_of(place), self._new_id())
         with suppress(DiskFault):  # the next log in this place tries again
             self._files.leave_journal(directory.path_of(place))
         try:
+            if is_orphan:
+                _, start_offset, recovery_point, _ = directory.bounds(place)
+                orphan = Orphan(target, place.partition, start_offset, recovery_point)
+                mark_orphan(self._disk, directory.path_of(place), orphan)
             self._disk.rename(directory.path_of(place), target)
         except DiskFault as fault:
             self._log_event("disk", f"{fault.message}. {fault.hint}")

@@ -126,13 +126,13 @@ class ReplicaManager:
         for _ in self.starting(image, now_ms):
             pass
 
-    def starting(self, image: Image, now_ms: int) -> Iterator[None]:
-        """The same, a portion at a time."""
+    def starting(self, image: Image, now_ms: int, metadata_dir: str | None = None) -> Iterator[None]:
+        """The same, a portion at a time. `metadata_dir` is the log directory that holds the metadata log."""
         self._now_ms, self._is_only_broker = now_ms, len(image.brokers) < 2
         self.topic_ids_at_start = frozenset(image.topic_names)
         self._openings.follow(image)
         self.losses.begin(image)
-        lying = yield from self._openings.find(self.directories, image, self._node_id)
+        lying = yield from self._openings.find(self.directories, image, self._node_id, metadata_dir)
         for directory in self.directories:
             if not directory.clean and sum(one is directory for one in lying.values()) > _PORTION:
                 directory.is_synced = bool(self._run_logging_faults(partial(sync_volume, self._disk, directory.path)))
@@ -150,8 +150,7 @@ class ReplicaManager:
             for topic, number, partition in portion:
                 self._open(topic, number, partition, lying.pop(LogPosition(topic.name, number), None))
             yield
-        for place, directory in lying.items():
-            self._openings.set_aside(place, directory, "belongs to no topic of this cluster")
+        self._openings.set_aside_unassigned(lying)
         self._save_corrections()
         self._move_on(now_ms)
         self._retention_due_ms = now_ms + self._rules.retention_check_ms
