@@ -27,7 +27,7 @@ VERSIONS = (0, 0)
 
 def handle(broker: Broker, request: Request[ReportStalledDisksRequest], now_ms: int) -> Answer:
     report, metadata = request.body, broker.metadata
-    broker.stall_reports.add(report, now_ms)
+    broker.stall_reports.add(report, now_ms, is_own=report.node_id == broker.node_id)
     broker.stall_watch.probe_soon()
     response = ReportStalledDisksResponse(can_take_over=broker.stall_watch.can_take_over)
     successors = set(report.successors) - {report.node_id}

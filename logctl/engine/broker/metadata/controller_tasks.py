@@ -69,7 +69,7 @@ class ControllerTasks:
         self._settings = settings
         self._log_event = log_event
         self.log_elections = LogElections(metadata, log_event)
-        self.stall_reports = StallReports(settings.node_id, log_event)
+        self.stall_reports = StallReports(log_event)
         self._unheard = set(metadata.stored_image.brokers)
         self._epoch = -1
         self._high_watermark = 0

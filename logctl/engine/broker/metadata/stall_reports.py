@@ -14,16 +14,15 @@ _VALID_MS: Final = 2000
 class StallReports:
     """A report expires unless its node repeats it."""
 
-    def __init__(self, node_id: int, log_event: Callable[[str, str], None]) -> None:
-        self._node_id = node_id
+    def __init__(self, log_event: Callable[[str, str], None]) -> None:
         self._log_event = log_event
         self._reports: dict[int, tuple[ReportStalledDisksRequest, int]] = {}
 
-    def add(self, report: ReportStalledDisksRequest, now_ms: int) -> None:
+    def add(self, report: ReportStalledDisksRequest, now_ms: int, *, is_own: bool) -> None:
         """Keep the report, and log a new stall: the sender's own log file may lie on the stalled disk."""
         if not report.log_dirs:
             return
-        if not report.is_on_probation and report.node_id not in {self._node_id, *self.stalled(now_ms)}:
+        if not (is_own or report.is_on_probation or report.node_id in self.stalled(now_ms)):
             self._log_event("disk", f"The disk of {' and '.join(report.log_dirs)} on node {report.node_id} has stalled")
         self._reports[report.node_id] = report, now_ms
 
