@@ -17,6 +17,8 @@ from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.machine import Machine
 
 _HANDOVER_S: Final = 9.0
+_NEW_S: Final = 1.0
+"""A partition that is created during a stall is handed over with the next report."""
 _BETWEEN_FAULTS_S: Final = (4.0, 15.0)
 _EVENTS: Final = {"quiet": 6, "power": 2, "kill": 2, "stop": 2, "disconnect": 1}
 
@@ -50,7 +52,7 @@ class StalledDiskSimulation(SimulatedCluster):
         self._may_hand_over = fault != "slow disk" and len(chosen) < len(machines)
         length_s = random.uniform(2.0, 16.0)
         if self._may_hand_over and len(chosen) == 1 and len(machines) > 2 and length_s > _HANDOVER_S:
-            self.loop.call_later(_HANDOVER_S, self._check_handover, chosen[0], self.ends)
+            self.loop.call_later(_HANDOVER_S - _NEW_S, self._prepare_check, chosen[0], self.ends)
         self.loop.call_later(length_s, self._end_fault)
 
     def _end_fault(self) -> None:
@@ -61,7 +63,12 @@ class StalledDiskSimulation(SimulatedCluster):
             machine.heal()
         self.loop.call_later(self.random.uniform(*_BETWEEN_FAULTS_S), self._next_event)
 
-    def _check_handover(self, machine: Machine, ends: int) -> None:
+    def _prepare_check(self, machine: Machine, ends: int) -> None:
+        topics = self.invariants.newest.topics.values() if self.invariants.newest else ()
+        existing = {(topic.topic_id, number) for topic in topics for number in topic.partitions}
+        self.loop.call_later(_NEW_S, self._check_handover, machine, ends, existing)
+
+    def _check_handover(self, machine: Machine, ends: int, existing: set[tuple[bytes, int]]) -> None:
         """Check the invariant, unless a process has ended since the stall began, or the node had nothing to flush."""
         node, image = machine.node, self.invariants.newest
         if self.ends != ends or node is None or image is None or node.waited_s < _HANDOVER_S - 1:
@@ -70,7 +77,7 @@ class StalledDiskSimulation(SimulatedCluster):
         ensure(any(other.leads_quorum for other in others), f"handover: no controller but {machine.name} is active")
         for topic in image.topics.values():
             for number, partition in topic.partitions.items():
-                is_new = partition.partition_epoch == 0
+                is_new = (topic.topic_id, number) not in existing
                 has_left = machine.node_id not in partition.isr or len(partition.isr) < 3
                 ensure(has_left or is_new, f"handover: {machine.name} is still in sync with {topic.name}-{number}")
 
