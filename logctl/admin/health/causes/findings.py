@@ -137,25 +137,23 @@ def unread_causes(evidence: Evidence, down: set[int]) -> Iterator[Cause]:
     is_brief = evidence.all_read_ms is not None and evidence.now_ms - evidence.all_read_ms < _UNREAD_MS
     for name, error in evidence.unread.items():
         is_denied = isinstance(error, AccessDenied)
-        reason = _explained_by_stall(evidence.view, error)
         yield cause(
             "not-permitted" if is_denied else "other",
             "info" if is_denied or down or is_brief else "warning",
             "cluster",
             f"Not all {name} were checked",
-            reason.message,
-            hint=reason.hint or "try again with a longer --timeout",
+            error.message,
+            hint=_stall_hint(evidence.view, error) or error.hint or "try again with a longer --timeout",
             variant=f"unread {name}",
         ) | {"unchecked_since_ms": None if is_denied else evidence.all_read_ms or evidence.now_ms}
 
 
-def _explained_by_stall(view: ClusterView, error: LogctlError) -> LogctlError:
-    """Replace the connection error of a stalled broker, which would suggest wrong TLS settings or a wrong port."""
+def _stall_hint(view: ClusterView, error: LogctlError) -> str:
+    """Return the likely cause of a connection error during a stall, whose own hint would blame TLS or the port."""
     for stall in view.storage_faults.stalls:
-        broker = view.brokers.get(stall.node_id)
-        if broker and not stall.is_on_probation and f"{broker.address}:" in error.message:
-            return Unreachable(f"broker {stall.node_id} does not answer, because its disk has stalled", stall.hint)
-    return error
+        if isinstance(error, Unreachable) and stall.node_id in view.brokers and not stall.is_on_probation:
+            return f"broker {stall.node_id} closes its connections while its disk is stalled; check again afterwards"
+    return ""
 
 
 def other_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:

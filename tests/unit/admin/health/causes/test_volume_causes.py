@@ -203,11 +203,11 @@ def test_a_stalled_disk_is_one_cause_that_does_not_ask_for_a_start(view, stall, 
     assert not any(finding.hint.startswith("start the broker,") for finding in judge(view))
 
 
-@pytest.mark.parametrize(("node", "blames_tls"), [(2, False), (3, True)])
-def test_a_stalled_broker_that_disconnects_is_no_tls_problem(node, blames_tls):
-    view = SOUND._replace(storage_faults=StorageFaults(stalls=(DiskStall(2, "/data/b"),)))
-    _, note = causes(view, unread={"consumer groups": hung_up(str(BROKERS[node].address))})
-    assert ("TLS" in note["detail"] + note["hint"]) == blames_tls
+@pytest.mark.parametrize("stalls", [(), (DiskStall(2, "/data/b"),)])
+def test_a_stalled_broker_that_disconnects_gets_no_hint_about_tls(stalls):
+    error = hung_up(str(BROKERS[2].address))
+    *_, note = causes(SOUND._replace(storage_faults=StorageFaults(stalls=stalls)), unread={"consumer groups": error})
+    assert note["hint"].startswith("broker 2 closes its connections" if stalls else error.hint)
 
 
 def with_full_brokers(brokers, size_mib):
