@@ -91,7 +91,7 @@ def _plan(recovery: Recovery, arguments: RecoveryArguments) -> Plan:
     wants = SnapshotRequest(resources=tuple(map(_resource, recovery.nodes)))
     if not pending:
         note = "the nodes here are ready to start in the recovered quorum"
-        if recovery.source is None:
+        if recovery.source is None and not _names_survivor(recovery):
             note = f"{_contacts_text(recovery)}. The node has no metadata log to remove"
         return Plan(title, notes=(note,), cluster_id=recovery.cluster_id, wants=wants)
     changes = tuple(
@@ -108,13 +108,23 @@ def _plan(recovery: Recovery, arguments: RecoveryArguments) -> Plan:
     return Plan(title, changes, (step,), (), warnings, recovery.cluster_id, wants, tuple(_summary(recovery)))
 
 
+def _stored_addresses(node: StoppedNode, voter_id: int) -> list[str]:
+    voter = node.log.voters.get(voter_id)
+    return [endpoint.address for endpoint in voter.addresses] if voter else []
+
+
+def _names_survivor(recovery: Recovery) -> bool:
+    """Return whether the node's settings are known to name a survivor on another machine."""
+    (node,), survivor = recovery.nodes, recovery.survivor_id
+    is_fixed = any(voter.node_id == survivor for voter in node.settings.voters)
+    return is_fixed or not set(_stored_addresses(node, survivor)).isdisjoint(node.contacts)
+
+
 def _contacts_text(recovery: Recovery) -> str:
     """Say where the node will look for a survivor on another machine, whose address may have changed."""
     (node,), survivor = recovery.nodes, recovery.survivor_id
     text = f"node {node.node_id} will look for the quorum only at {', '.join(node.contacts)}"
-    voter = node.log.voters.get(survivor)
-    stored = [endpoint.address for endpoint in voter.addresses] if voter else []
-    if stored and set(stored).isdisjoint(node.contacts):
+    if stored := _stored_addresses(node, survivor):
         text += f", but node {survivor} was last at {stored[0]}"
     setting = "controller.quorum.voters" if node.settings.voters else "controller.quorum.bootstrap.servers"
     return f"{text}: unless node {survivor} has one of the addresses in {setting}, add its address before the start"
@@ -146,7 +156,8 @@ def _warnings(recovery: Recovery, *, is_moved: bool) -> Iterator[str]:
     )
     yield _LOST_RECORDS
     if source is None:
-        yield _contacts_text(recovery)
+        if not _names_survivor(recovery):
+            yield _contacts_text(recovery)
         return
     if recovery.layout is None:
         yield f"give --survivor {survivor} on every machine: a second survivor would start a second cluster"

@@ -249,7 +249,7 @@ def format_(
         ),
     ] = None,
     joining: Annotated[
-        bool, typer.Option("--no-initial-controllers", help="Join an existing quorum, and never start a new quorum.")
+        bool, typer.Option("--no-initial-controllers", help="Join an existing quorum, or wait for all fixed voters.")
     ] = False,
 ) -> None:
     """Format the log directories of a node. Directories already formatted for this cluster and node are kept.

@@ -130,6 +130,15 @@ def test_another_node_needs_the_address_of_the_survivor(tmp_path):
     assert f"only at {other}: unless node 3" in done.out + done.err
 
 
+def test_a_node_whose_fixed_voters_include_the_survivor_gets_no_advice_about_addresses(tmp_path):
+    node = Node(tmp_path, "--no-initial-controllers")
+    voters = f"controller.quorum.voters=1@127.0.0.1:{node.port},3@127.0.0.2:{node.port}\n"
+    node.config.write_text(node.config.read_text().partition("controller.quorum.bootstrap")[0] + voters)
+    done = node.recover("--survivor", "3", "-y")
+    assert "ready to start" in done.out + done.err
+    assert "start all voters of controller.quorum.voters" in node.advice()
+
+
 def test_the_log_of_another_cluster_is_refused(node, tmp_path):
     other = Node(tmp_path / "other", "--standalone")
     identity = other.log_dir / "meta.properties"

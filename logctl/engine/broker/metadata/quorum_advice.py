@@ -69,10 +69,15 @@ class LeaderlessAdvice:
                 "controller.quorum.bootstrap.servers, and restart the node. If the only voter has lost its disk, "
                 f"{RECOVERY_ADVICE}"
             )
+        remedy = "start all voters of controller.quorum.voters"
+        if not self._metadata.raft.voters:
+            remedy = (
+                "start the voters, and check controller.quorum.bootstrap.servers. A new cluster needs --standalone or "
+                "--initial-controllers"
+            )
         return (
-            "This node has no metadata log and waits for an existing quorum: start the voters, and check "
-            "controller.quorum.bootstrap.servers. A new cluster needs --standalone, --initial-controllers or fixed "
-            f"voters. If most voters have lost their disks, {RECOVERY_ADVICE}"
+            f"This node has no metadata log and waits for an existing quorum: {remedy}. "
+            f"If most voters have lost their disks, {RECOVERY_ADVICE}"
         )
 
     def _with_log(self) -> str:
