@@ -252,7 +252,8 @@ topics: [{{require: "topic.retention_ms <= to_ms('30d')", message: Too long.}}]"
     assert "at once" in site.restore("--no-groups --config retention.ms=1d --dry-run")
     site.run(f"backup prune --point {site.points()[0]['name']} -y", 5)
     site.restore("--override-rules accident")
-    assert "retention.ms=-1" in site.run(f"topic describe {site.copy}")
+    [described] = json.loads(site.run(f"topic describe {site.copy} -o json"))["topics"]
+    assert int(described["configs"]["retention.ms"]) > now_ms()
 
 
 def test_a_deletion_is_saved_first_and_can_be_undone(site):

@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, To
 from logctl.admin.changes.state_check import agrees
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.units import size_text, time_text
+from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.restoring.target import (
     KEPT_SETTINGS,
     TargetRecords,
@@ -45,6 +45,7 @@ from logctl.services.backup.admin.restore_run import (
 from logctl.services.backup.admin.unfinished import INTERIM_TIMESTAMP_LIMIT
 from logctl.services.backup.admin.until_warnings import until_warnings
 from logctl.services.backup.model.points import extents_of, total_bytes
+from logctl.services.backup.model.retention import raised_limits
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupStore
 
@@ -191,7 +192,7 @@ class TopicPlanner:
         configs = {
             key: value for key, value in {**configs, **options.configs}.items() if options.configs.get(key) != ""
         }
-        configs |= self._lifted_limits({**defaults, **configs})
+        configs |= self._raised_limits({**defaults, **configs})
         topic = CreateTopicArguments(
             name=name,
             partitions=len(saved["partitions"]),
@@ -216,24 +217,21 @@ class TopicPlanner:
         trial = create_topics(cluster, [TopicCreation(self._name, 1, factor or -1, {})], deadline, validate_only=True)
         return created.settings.values if isinstance(created := trial.get(self._name), CreatedTopic) else {}
 
-    def _lifted_limits(self, values: Mapping[str, str]) -> dict[str, str]:
-        """Return the settings that lift each retention limit which the records already exceed, unless it was given."""
-        oldest_ms = min((extent["oldest_ms"] for extent in self._extents if extent["oldest_ms"] >= 0), default=now_ms())
-        size_bytes = max(total_bytes(partition["extents"]) for partition in self.saved["partitions"])
-        lifted = {}
-        for setting, needed in (("retention.ms", now_ms() - oldest_ms), ("retention.bytes", size_bytes)):
-            limit = values.get(setting, "")
-            if "delete" not in values.get("cleanup.policy", "delete") or not limit.isdecimal() or needed <= int(limit):
-                continue
-            sentence = f"{setting}={limit} would delete restored records of topic {self._name} at once"
+    def _raised_limits(self, values: Mapping[str, str]) -> dict[str, str]:
+        """Return a higher value for each retention limit that the records exceed, unless --config gives the limit."""
+        raised = {}
+        for setting, value in raised_limits(self.saved, values, now_ms()).items():
+            limit = f"{setting}={values[setting]}"
+            sentence = f"{limit} would delete restored records of topic {self._name} at once"
             if setting not in self._options.configs:
-                lifted[setting] = "-1"
+                raised[setting] = str(value)
+                shown = duration_text(value) if setting == "retention.ms" else size_text(value)
                 sentence += (
-                    f", so the topic gets {setting}=-1; when the old records may go, run "
-                    f"`logctl config set --topic {self._name} {setting}={limit}`"
+                    f", so the topic gets {setting}={value} ({shown}); when the old records may go, run "
+                    f"`logctl config set --topic {self._name} {limit}`"
                 )
             self._warnings.append(sentence)
-        return lifted
+        return raised
 
     def _sentence(self, topic: CreateTopicArguments, groups: list[str]) -> str:
         source, records = self._source, counted(sum(extent["records"] for extent in self._extents), "record")
