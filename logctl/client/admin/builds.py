@@ -74,6 +74,17 @@ def load_totals(cluster: Cluster, deadline: Deadline) -> dict[int, LoadTotals]:
     return {broker: response.load for broker, response in responses.items() if response.load.epoch}
 
 
+def honour_closed_topics(cluster: Cluster, deadline: Deadline) -> bool:
+    """Return whether all running brokers refuse the producers of a topic with a marker (`wire/closed_topics.py`)."""
+    cluster.refresh(deadline)
+    if not cluster.offers("DescribeBuild"):
+        return False
+    responses, missing = cluster.scatter(
+        dict.fromkeys(cluster.brokers, _request()), deadline.at_most(deadline.left_s / 2)
+    )
+    return not missing and all(response.closes_topics for response in responses.values())
+
+
 def _request(voter_id: int = -1, *, with_load: bool = False) -> DescribeBuildRequest:
     from logctl.wire.messages.describe_build import DescribeBuildRequest
 

@@ -36,12 +36,14 @@ from logctl.engine.log.validation import (
     COORDINATOR,
     REPLICATION,
     admit_from_client,
+    check_open,
     check_sequence_of,
     check_size,
     split,
 )
 from logctl.wire import records
 from logctl.wire.checksum import crc32c
+from logctl.wire.closed_topics import RESTORE_EPOCH
 from logctl.wire.errors import KAFKA_STORAGE_ERROR, WireError
 from logctl.wire.records import BatchHeader
 
@@ -138,6 +140,7 @@ class Appender:
         self._header_suffices = not (
             self._own_time
             or config.compacts
+            or config.is_closed
             or config.message_timestamp_before_max_ms < FOREVER_MS
             or self._codec is not None
         )
@@ -170,13 +173,14 @@ class Appender:
         size = len(batches)
         suffices = self._header_suffices if origin is CLIENT else origin is COORDINATOR and not self._own_time
         if size >= 61 and suffices and log.failed is None:
-            base, length, _, magic, crc, attributes, delta, first_ms, timestamp, producer_id, epoch, sequence, count = (
+            base, rest, tag, magic, crc, attributes, delta, first_ms, timestamp, producer_id, epoch, sequence, count = (
                 records.HEADER.unpack_from(batches)
             )
             if (
-                length + 12 == size <= self._max_message_bytes
+                rest + 12 == size <= self._max_message_bytes
                 and magic == 2
                 and base == 0
+                and tag != RESTORE_EPOCH
                 and not attributes & _RARE
                 and attributes & 7 < 5
                 and 0 <= delta == count - 1
@@ -204,6 +208,7 @@ class Appender:
             raise WireError(KAFKA_STORAGE_ERROR, f"Partition {log.name} accepts no more writes: {log.failed.message}")
         headers = split(view)
         if origin == CLIENT:
+            check_open(headers[0][1], self._config, log.producers)
             headers = [(0, admit_from_client(view, headers, self._config, now_ms))]
         if origin == REPLICATION:
             check_sequence_of(headers, log.end_offset)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final
 
+from logctl.wire.closed_topics import MARKER_VALUES
+
 FOREVER_MS: Final = (1 << 63) - 1
 """Apache's default for times that never come."""
 AS_TOTAL_RETENTION: Final = -2
@@ -58,6 +60,11 @@ class LogConfig:
             retention_ms=total_ms if local_ms == AS_TOTAL_RETENTION else local_ms,
             retention_bytes=total_bytes if local_bytes == AS_TOTAL_RETENTION else local_bytes,
         )
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether a restore or a deletion has closed the topic to producers."""
+        return self.flush_ms in MARKER_VALUES
 
     @property
     def compacts(self) -> bool:

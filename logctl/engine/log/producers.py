@@ -107,6 +107,13 @@ class ProducerStates:
             self.check(producer_id, epoch, base_sequence, transactional)
         return duplicate
 
+    def has_begun(self, producer_id: int, epoch: int, base_sequence: int, delta: int) -> bool:
+        """Return whether a batch is a duplicate, or its producer has a transaction open in this partition."""
+        state = self._states.get(producer_id)
+        if state is None:
+            return False
+        return state.transaction_start != NO_OFFSET or _find(state, epoch, base_sequence, delta) is not None
+
     def check(self, producer_id: int, epoch: int, base_sequence: int, transactional: bool) -> None:
         """Raise WireError unless a batch of data with these numbers may follow; duplicates are not looked for."""
         state = self._states.get(producer_id)

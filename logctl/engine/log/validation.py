@@ -9,7 +9,9 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.engine.log.config import LogConfig
+from logctl.engine.log.producers import ProducerStates
 from logctl.wire import compression, errors, records
+from logctl.wire.closed_topics import RESTORE_EPOCH
 from logctl.wire.errors import WireError
 from logctl.wire.record_summary import RecordSummary, summarize_records
 from logctl.wire.records import BatchHeader, CorruptBatch, InvalidRecord, check_batch
@@ -48,6 +50,20 @@ def split(view: memoryview) -> list[tuple[int, BatchHeader]]:
     if not found:
         raise InvalidRecord(f"There is no complete record batch in the {end} bytes sent")
     return found
+
+
+def check_open(header: BatchHeader, config: LogConfig, producers: ProducerStates) -> None:
+    """Raise WireError for a producer's new batch in a closed topic, and for a restore's batch in a reopened topic.
+
+    Clients retry NOT_ENOUGH_REPLICAS with the same sequence numbers, and know that the batch was not written.
+    """
+    if header.leader_epoch == RESTORE_EPOCH:
+        if not config.is_closed:
+            raise WireError(errors.POLICY_VIOLATION, "The topic was reopened to producers during its restore")
+    elif config.is_closed and not producers.has_begun(
+        header.producer_id, header.producer_epoch, header.base_sequence, header.last_offset_delta
+    ):
+        raise WireError(errors.NOT_ENOUGH_REPLICAS, "The topic is closed to producers during its restore or deletion")
 
 
 def admit_from_client(

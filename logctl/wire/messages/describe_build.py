@@ -35,3 +35,4 @@ class DescribeBuildResponse(Message, api_key=20008, versions="0", flexible="0+")
     # time since the node started or saw a broker register, whichever was later
     stable_ms: int = field(INT64, "0+", default=-1)
     load: LoadTotals = field(LoadTotals, "0+", tagged="0+", tag=0)  # only on request
+    closes_topics: bool = field(BOOL, "0+", tagged="0+", tag=1)  # refuses the producers of a topic with a marker

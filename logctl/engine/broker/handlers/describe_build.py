@@ -41,6 +41,7 @@ def handle(broker: Broker, request: Request[DescribeBuildRequest], now_ms: int) 
             uptime_ms=broker.clock() - broker.uptime.started_ms,
             stable_ms=broker.clock() - broker.uptime.registered_ms,
             load=_load(broker, now_ms) if request.body.with_load else LoadTotals(),
+            closes_topics=True,
         )
     if voter_id not in broker.metadata.voters.voters.ids:
         raise WireError(errors.BROKER_NOT_AVAILABLE)

@@ -400,7 +400,7 @@ class Replica(WatchKey):
             return
         if log.written_end - log.flushed_end >= log.config.flush_messages:
             self._appends.dirty.add(log)
-        elif log.config.flush_ms < FOREVER_MS:
+        elif log.config.flush_ms < FOREVER_MS and not log.config.is_closed:
             self._appends.flush_at(self, now_ms + log.config.flush_ms)
         self._advance()
 

@@ -1,0 +1,15 @@
+"""The marker of a topic that is closed to producers, which brokers and administration commands both read.
+
+Apache Kafka refuses unknown settings, so the marker is a value of flush.ms. The value is as good as the default,
+"never", and its digits keep the topic's own values (`admin/restoring/marker.py`). A logctl broker appends to a marked
+topic only the batches of a restore. This prevents accidents, and is no access control.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+MARKER_SETTING: Final = "flush.ms"
+MARKER_VALUES: Final = range(81 * 10**17, 85 * 10**17)
+RESTORE_EPOCH: Final = -0x52535452
+"""The partition leader epoch in a restore's batches. Other producers send -1 or 0, and the leader overwrites it."""
