@@ -1,16 +1,21 @@
-"""Appends whole batches to one partition, each at an offset that is known beforehand.
+"""Appends whole batches to one partition, and checks that no other producer's record comes before any of them.
 
-The sequence number of a batch is its offset, and every run of a restore uses the same producer id. So the broker takes
-each offset once, even if a request of a killed run arrives late or two runs overlap. Batches of a few records are
-merged, because a request carries one batch.
+Outside a transaction, sequence numbers follow the offsets, and every run of a restore uses the same producer id. So the
+broker takes each record once, even if a request of a killed run arrives late or two runs overlap. Transaction markers,
+also those of refused producers, may take offsets between the batches. Batches of a few records are merged, because a
+request carries one batch.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from struct import Struct
 from typing import Final
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch
+from logctl.admin.restoring.other_producers import OtherProducer, refuse_new_records, refuse_records
+from logctl.admin.restoring.transaction import RestoreTransaction
+from logctl.client.admin.transactions import producers_of
 from logctl.client.consuming.read_errors import partition_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.producing.batch_sender import (
@@ -28,6 +33,7 @@ from logctl.client.producing.producer import new_producer_id
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors, records
+from logctl.wire.closed_topics import RESTORE_EPOCH
 from logctl.wire.primitives import ZERO_UUID
 
 _SMALL_COUNT: Final = 16
@@ -50,13 +56,29 @@ def new_producer(cluster: Cluster, deadline: Deadline) -> tuple[int, int]:
 
 
 class PartitionAppender(BatchSender[EncodedBatch]):
-    """`end_offset`: behind the last batch that was queued. The deadline is renewed for each wait."""
+    """`end_offset`: behind the last acknowledged batch or commit. `is_closed`: the brokers keep other producers out.
+
+    `append` and `flush` raise OtherProducer. The deadline is renewed for each wait.
+    """
 
     def __init__(
-        self, cluster: Cluster, place: tuple[str, int], producer: tuple[int, int], end_offset: int, deadline: Deadline
+        self,
+        cluster: Cluster,
+        place: tuple[str, int],
+        producer: tuple[int, int],
+        end_offset: int,
+        deadline: Deadline,
+        *,
+        transaction: RestoreTransaction | None = None,
+        is_closed: bool = False,
     ) -> None:
-        super().__init__(cluster, deadline.timeout_s)
-        self.end_offset = self._acknowledged_offset = end_offset
+        super().__init__(cluster, deadline.timeout_s, transaction=transaction)
+        self.end_offset = end_offset
+        self._transaction, self._is_closed = transaction, is_closed
+        self._has_begun = False
+        self._count = 0
+        self._runs = [(0, end_offset)]
+        """Index and offset of the first record of each run of consecutive offsets."""
         self._where = partition_text(place)
         self._lane = Lane[EncodedBatch](place, cluster.topic_ids.get(place[0], ZERO_UUID), producer)
         self._lane.sequence = end_offset & SEQUENCE_MASK
@@ -79,9 +101,36 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         self._small_codec = header.compression
 
     def flush(self) -> None:
-        """Returns when all in-sync replicas have every batch."""
+        """Returns when all in-sync replicas have every batch, and the transaction is committed."""
         self._send_merged()
+        self._commit()
+
+    def offset_of(self, index: int) -> int:
+        """Return the offset of the appended record with this index, from 0, or else the end. Call `flush` first."""
+        if index >= self._count:
+            return self.end_offset
+        first, offset = self._runs[bisect_right(self._runs, index, key=lambda run: run[0]) - 1]
+        return offset + index - first
+
+    def _begin(self) -> None:
+        lane, self._has_begun = self._lane, True
+        self._deadline.renew()
+        if self._is_closed and self.end_offset:  # markers have taken offsets, but no sequence numbers
+            for state in producers_of(self._cluster, [lane.partition], self._deadline).states:
+                if (state.producer_id, state.producer_epoch) == lane.identity:
+                    lane.sequence = min(lane.sequence, state.last_sequence + 1)
+        refuse_new_records(self._cluster, {lane.partition: self.end_offset}, self._deadline)
+        if self._transaction:
+            self._transaction.begin(lane.partition, self._deadline)
+            lane.identity, lane.sequence = self._transaction.identity, 0
+            self.next_transaction()
+
+    def _commit(self) -> None:
         self._wait_until_queued(0)
+        if self._transaction and self._has_begun:
+            place, self._has_begun = self._lane.partition, False
+            if self._transaction.commit(place, self.end_offset, self._deadline) == self.end_offset + 1:
+                self.end_offset += 1  # only the commit marker follows
 
     def _send_merged(self) -> None:
         if self._small:
@@ -89,11 +138,15 @@ class PartitionAppender(BatchSender[EncodedBatch]):
             self._small, self._small_bytes = [], 0
 
     def _send(self, batch: PlainBatch) -> None:
+        if self._transaction and self._transaction.is_due:
+            self._commit()
+        if not self._has_begun:
+            self._begin()
         data = bytearray(batch.data)
-        records.stamp(data, 0, 0, -1)
-        _ATTRIBUTES.pack_into(data, records.CRC_START, batch.header.compression)
+        records.stamp(data, 0, 0, RESTORE_EPOCH if self._is_closed else -1)
+        attributes = batch.header.compression | (records.TRANSACTIONAL if self._transaction else 0)
+        _ATTRIBUTES.pack_into(data, records.CRC_START, attributes)
         self.enqueue(self._lane, EncodedBatch(data, batch.header.count))
-        self.end_offset += batch.header.count
         self._wait_until_queued(MAX_IN_FLIGHT)
 
     def _wait_until_queued(self, most_batches: int) -> None:
@@ -119,22 +172,32 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         return self._deadline.at_most(5.0)
 
     def _check_offset(self, appended: BatchAppended[EncodedBatch]) -> None:
-        offset, result = self._acknowledged_offset, appended.result
-        if not result.error_code and result.base_offset != offset:
-            raise OperationFailed(
-                f"another producer writes to {self._where}: the batch for offset {offset} was appended at offset "
-                f"{result.base_offset}",
-                "use --as NAME to restore the records into a topic that no producer writes to",
-            )
-        self._acknowledged_offset += appended.batch.count
+        offset = self.end_offset if appended.result.error_code else appended.result.base_offset
+        if offset < self.end_offset:
+            raise self._end_has_changed()
+        try:
+            refuse_records(self._cluster, self._lane.partition, (self.end_offset, offset), self._deadline)
+        except OtherProducer as error:
+            effect = "restored records lie behind that producer's records"
+            if self._transaction:
+                self._transaction.abort(self._deadline)
+                effect = "the restore has aborted its transaction, whose records only read_uncommitted consumers see"
+            raise OtherProducer(f"{error.message}; {effect}", error.hint) from None
+        first, first_offset = self._runs[-1]
+        if offset - first_offset != self._count - first:
+            self._runs.append((self._count, offset))
+        self._count += appended.batch.count
+        self.end_offset = offset + appended.batch.count
+
+    def _end_has_changed(self) -> OperationFailed:
+        return OperationFailed(
+            f"the restore cannot continue at offset {self.end_offset}: the end offset of {self._where} has changed",
+            "repeat the command when no other restore of this topic is running",
+        )
 
     def _refusal(self, refused: BatchRefused[EncodedBatch]) -> LogctlError:
         if refused.code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
-            return OperationFailed(
-                f"the restore cannot continue at offset {self._acknowledged_offset}: "
-                f"the end offset of {self._where} has changed",
-                "repeat the command when no other restore of this topic is running",
-            )
+            return self._end_has_changed()
         hint = (
             f"raise max.message.bytes and segment.bytes of the restored topic to {self._lane.queue[0].size_bytes}, "
             "and repeat the restore"

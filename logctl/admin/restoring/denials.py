@@ -1,0 +1,63 @@
+"""The temporary ACLs that deny other principals the right to write to a topic during its restore.
+
+An ACL has no label. So each denial has a companion, the same ACL for a principal that does not exist and whose name
+contains the denied principal. The companion is created first and deleted last.
+
+Only principals that an ACL allows to write are denied. A topic without any ACL therefore gets none: with
+allow.everyone.if.no.acl.found, its first ACL would shut out its consumers and the restore too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final
+
+from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_of
+from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+
+_COMPANION: Final = "User:logctl-restore/"
+
+
+def visible_rules(cluster: Cluster, deadline: Deadline) -> list[Rule]:
+    """Return the cluster's ACLs, or none if it has no authorizer or does not show them to this user."""
+    acls = describe_acls(cluster, "ACLs", deadline) if cluster.offers("DescribeAcls") else []
+    return [] if isinstance(acls, LogctlError) else sorted(map(rule_of, acls))
+
+
+def temporary_rules(rules: Collection[Rule]) -> list[Rule]:
+    """Return the denials of restores among these ACLs, followed by their companions."""
+    companions = [
+        rule
+        for rule in rules
+        if rule.principal.startswith(_COMPANION) and rule == _denial(rule.resource_name, rule.principal)
+    ]
+    denials = (_denial(rule.resource_name, rule.principal.removeprefix(_COMPANION)) for rule in companions)
+    return [*(rule for rule in denials if rule in rules), *companions]
+
+
+def other_writers(rules: Collection[Rule], topic: str, own_principal: str) -> list[str]:
+    """Return the users to deny. A denial of all users, or of a group, could also apply to the restore's own user."""
+    writing = Filter(resources=(("topic", topic),), pattern_type="match", operations=("write", "all"))
+    lasting = set(filter(writing.matches, rules)).difference(temporary_rules(rules))
+    allowed = {rule.principal for rule in lasting if rule.permission == "allow"} - {own_principal, ANYONE}
+    return sorted(name for name in allowed if name.startswith("User:") and _denial(topic, name) not in lasting)
+
+
+def deny_only(cluster: Cluster, topic: str, principals: Collection[str], deadline: Deadline) -> None:
+    """Leave the topic with temporary denials of exactly these principals. Raises LogctlError."""
+    present = [rule for rule in temporary_rules(visible_rules(cluster, deadline)) if rule.resource_name == topic]
+    wanted = [_denial(topic, prefix + name) for prefix in (_COMPANION, "") for name in principals]
+    for change, verb, rules in (
+        (delete_acls, "delete", [rule for rule in present if rule not in wanted]),
+        (create_acls, "create", [rule for rule in wanted if rule not in present]),
+    ):
+        subjects = {entry_of(rule): f"cannot {verb} the temporary ACLs of topic {topic}" for rule in rules}
+        for error in filter(None, change(cluster, subjects, deadline)):
+            raise error
+
+
+def _denial(topic: str, principal: str) -> Rule:
+    return Rule(principal, ANYWHERE, "topic", topic, "literal", "write", "deny")

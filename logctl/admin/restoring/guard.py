@@ -1,0 +1,199 @@
+"""Keeps a restore's records from landing behind those of other producers, in the strongest way that a cluster offers.
+
+1. logctl brokers refuse other producers while the topic has a marker (`marker.py`).
+2. Elsewhere, temporary ACLs deny the other writers (`denials.py`), as far as there are ACLs that name them.
+3. Not every producer can be denied, so the restore also looks for producers first, and writes in transactions that
+   commit only without a foreign record in between (`transaction.py`).
+
+A run calls `before_creation` if it creates the topic, `close`, `appender` for each partition in turn, and `open`. To
+save and trim the topic's records, it calls `seal` first and `close` afterwards. After an error it calls `stopped`.
+Every call can be repeated, from any machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.restoring.closing import (
+    FAILED,
+    RETRIED,
+    await_last_records,
+    may_mark,
+    places_of,
+    replace_settings,
+    shut_out_producers,
+)
+from logctl.admin.restoring.denials import deny_only, other_writers, visible_rules
+from logctl.admin.restoring.marker import marked, marker_of, unmarked
+from logctl.admin.restoring.other_producers import refuse_new_records
+from logctl.admin.restoring.target import awaited_topic
+from logctl.admin.restoring.transaction import RestoreTransaction, may_use_transactions
+from logctl.admin.restoring.writer import PartitionAppender
+from logctl.admin.wording import listed
+from logctl.client.admin.builds import honour_closed_topics
+from logctl.client.connection.link import NotOffered
+from logctl.client.deadline import Deadline
+from logctl.client.positions import LATEST, list_offsets
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.wire.access_control import AclOperation
+from logctl.wire.messages.describe_cluster import DescribeClusterRequest
+
+_WATCH_S: Final = 1.5
+"""Producers that wait for a topic ask for its metadata about once a second."""
+_CLEAN_UP_S: Final = 5.0
+_WITHOUT_TRANSACTIONS: Final = ("COORDINATOR_NOT_AVAILABLE", "INVALID_TRANSACTION_TIMEOUT")
+_UNGUARDED: Final = "a producer that starts during the restore can get old records behind its own"
+
+
+class Protection(NamedTuple):
+    """How the restore of a topic deals with other producers. `denied`: principals."""
+
+    by_brokers: bool = False
+    denied: Sequence[str] = ()
+    by_transactions: bool = False
+
+    def sentence(self, topic: str, *, seals: bool = False) -> str:
+        """Say for a preview what producers will see. `seals`: the restore saves and trims the topic's records."""
+        if self.by_brokers:
+            return f"topic {topic} is closed until its restore ends: {RETRIED}"
+        parts = [
+            f"stop the producers of topic {topic}: this cluster cannot keep them out, and a write stops the restore"
+        ]
+        if self.denied:
+            parts = [
+                f"temporary ACLs deny {listed(self.denied, 10)} to write to topic {topic} until its restore ends: "
+                "their writes fail with TOPIC_AUTHORIZATION_FAILED, and a write of any other user stops the restore"
+            ]
+        if seals:
+            parts.append(f"while the topic's records are saved, {FAILED}")
+        aborted = "the restore then aborts its transaction, whose records only read_uncommitted consumers see"
+        parts.insert(1, aborted if self.by_transactions else f"without the use of transactions, {_UNGUARDED}")
+        return "; ".join(parts)
+
+
+def choose_protection(cluster: Cluster, topic: str, deadline: Deadline) -> Protection:
+    """Return the strongest protection that the cluster and the user's rights offer. Changes nothing."""
+    deadline.renew()
+    if honour_closed_topics(cluster, deadline) and may_mark(cluster, topic, deadline):
+        return Protection(by_brokers=True)
+    own = cluster.client.principal
+    writers = other_writers(visible_rules(cluster, deadline), topic, own) if own else []
+    denied = writers if writers and _may_change_acls(cluster, deadline) else []
+    return Protection(denied=denied, by_transactions=may_use_transactions(cluster, topic, deadline))
+
+
+def _may_change_acls(cluster: Cluster, deadline: Deadline) -> bool:
+    if not cluster.offers("DescribeCluster"):
+        return True
+    response = cluster.ask(DescribeClusterRequest(include_cluster_authorized_operations=True), deadline)
+    return bool(response.cluster_authorized_operations & 1 << AclOperation.ALTER)
+
+
+class RestoreGuard:
+    """Carries out the protection of one topic during one run. Its methods raise LogctlError."""
+
+    def __init__(self, cluster: Cluster, topic: str, deadline: Deadline) -> None:
+        self.protection = choose_protection(cluster, topic, deadline)
+        self._cluster, self._name, self._deadline = cluster, topic, deadline
+        self._transaction: RestoreTransaction | None = None
+        self._is_closed = False
+
+    def before_creation(self, configs: Mapping[str, str]) -> dict[str, str]:
+        """Deny the other writers, and return these settings with the marker, for the creation of the topic."""
+        self._deny()
+        return self._closed_settings(configs)
+
+    def close(self, changes: Mapping[str, str | None] | None = None) -> None:
+        """Let only the restore write: lift a seal, and make these changes to the settings in the same request. Read
+        the topic's end offsets only afterwards. Raises OtherProducer if a producer is seen to write all the same."""
+        cluster, deadline, topic = self._cluster, self._deadline, self._topic()
+        self._deny()
+        self._take_over()
+        replace_settings(cluster, topic, self._closed_settings(_changed(topic, changes)), deadline)
+        self._is_closed |= self.protection.by_brokers
+        ends = list_offsets(cluster, dict.fromkeys(places_of(topic), LATEST), False, deadline)
+        if not self.protection.by_brokers:
+            deadline.pause(_WATCH_S)
+            refuse_new_records(cluster, ends, deadline)
+        elif any(ends.values()) or not marker_of(topic.configs or {}):
+            await_last_records(cluster, topic, deadline)
+
+    def seal(self) -> None:
+        """Keep every other producer out until `close` or `open`, and wait until the topic's records are final."""
+        topic = self._topic()
+        self._deny()
+        self._take_over()
+        shut_out_producers(self._cluster, self._name, "restore", self._deadline)
+        self._is_closed = True
+        await_last_records(self._cluster, topic, self._deadline)
+
+    def appender(self, number: int, producer: tuple[int, int], end_offset: int) -> PartitionAppender:
+        """Return the appender for a partition that ends at this offset. Flush it before the next appender is used."""
+        return PartitionAppender(
+            self._cluster,
+            (self._name, number),
+            producer,
+            end_offset,
+            self._deadline,
+            transaction=self._transaction,
+            is_closed=self.protection.by_brokers,
+        )
+
+    def open(self, changes: Mapping[str, str | None] | None = None) -> None:
+        """Let all producers write again, and make these changes to the settings in the same request."""
+        topic = self._topic()
+        deny_only(self._cluster, self._name, (), self._deadline)
+        replace_settings(self._cluster, topic, _changed(topic, changes), self._deadline)
+        self._is_closed = False
+
+    def stopped(self, error: LogctlError) -> LogctlError:
+        """End the open transaction of a run that has failed, and return its error with the state of the topic."""
+        if self._transaction and self._transaction.is_open:
+            with suppress(LogctlError):
+                self._transaction.take_over(Deadline(_CLEAN_UP_S))
+        if self._is_closed:
+            state = (
+                f"topic {self._name} stays closed to producers until its restore is finished; "
+                "`logctl cluster health` shows how to give up and reopen the topic"
+            )
+            error.hint = f"{error.hint}; {state}" if error.hint else state
+        return error
+
+    def _topic(self) -> Topic:
+        return awaited_topic(self._cluster, self._name, self._deadline)
+
+    def _closed_settings(self, configs: Mapping[str, str]) -> dict[str, str]:
+        return marked(configs, "restore") if self.protection.by_brokers else dict(configs)
+
+    def _deny(self) -> None:
+        if self.protection.by_brokers:
+            return
+        try:
+            deny_only(self._cluster, self._name, self.protection.denied, self._deadline)
+        except (AccessDenied, NotOffered, OperationFailed) as error:
+            self._cluster.warn_operator(f"{error.message}; a write of another producer stops the restore")
+            self.protection = self.protection._replace(denied=())
+        self._is_closed = bool(self.protection.denied)
+
+    def _take_over(self) -> None:
+        if self._transaction or not self.protection.by_transactions:
+            return
+        transaction = RestoreTransaction(self._cluster, self._name)
+        try:
+            transaction.take_over(self._deadline)
+            self._transaction = transaction
+        except LogctlError as error:
+            if not isinstance(error, AccessDenied | NotOffered) and error.kafka_name not in _WITHOUT_TRANSACTIONS:
+                raise
+            self._cluster.warn_operator(f"{error.message}; without transactions, {_UNGUARDED}")
+            self.protection = self.protection._replace(by_transactions=False)
+
+
+def _changed(topic: Topic, changes: Mapping[str, str | None] | None) -> dict[str, str]:
+    """Return the topic's own settings after these changes."""
+    configs = {**unmarked(topic.configs or {}), **(changes or {})}
+    return {name: value for name, value in configs.items() if value is not None}
