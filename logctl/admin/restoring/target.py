@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.topics.changes import CreateTopicArguments, create
-from logctl.client.consuming.batch_reader import Batches, BatchReader
-from logctl.client.consuming.consumer import ConsumeOptions
-from logctl.client.consuming.span_reader import PartitionUnreadable
+from logctl.client.consuming.fetch_session import FetchOptions
+from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import ranges
+from logctl.client.positions import LATEST, list_offsets, ranges
 from logctl.client.producing.batch_sender import SEQUENCE_MASK
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed
@@ -29,6 +29,7 @@ KEPT_SETTINGS: Final = {
 }
 """With other values the cluster could delete restored records, or replace their timestamps."""
 
+_FETCH: Final = FetchOptions(3 << 20, 3 << 20, 100, committed=True)
 _USUAL_BATCH_BYTES: Final = 1_048_588
 _REQUEST_BYTES: Final = 100 << 20
 _UNLIMITED: Final = str((1 << 63) - 1)
@@ -45,6 +46,12 @@ def timestamp_settings(session: Session, name: str) -> Mapping[str, str]:
     trial = CreateTopicArguments(name=name, partitions=1, replication_factor=1, configs=_ANY_TIMESTAMP, assignment=[])
     refusals = create(session, trial, True).values()
     is_older = any(error is not None and error.kafka_name == "INVALID_CONFIG" for error in refusals)
+    return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
+
+
+def timestamp_settings_among(known: Collection[str]) -> Mapping[str, str]:
+    """Return `timestamp_settings` for an existing topic, from the names of all its settings."""
+    is_older = _ANY_TIMESTAMP.keys().isdisjoint(known)
     return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
 
 
@@ -74,33 +81,50 @@ def end_offsets(cluster: Cluster, topic: Topic, deadline: Deadline) -> dict[int,
     return {number: end for (_, number), (_, end) in held.items()}
 
 
-def other_records(place: tuple[str, int], detail: str) -> Declined:
-    return Declined(
+class OtherRecords(Declined):
+    """The topic has records that the restore has not written."""
+
+
+def other_records(place: tuple[str, int], detail: str) -> OtherRecords:
+    return OtherRecords(
         f"partition {place[1]} of topic {place[0]} holds records that do not match the remote store: {detail}",
         "restore into a new topic with --as NAME",
     )
 
 
 class TargetRecords:
-    """Reads a partition between two offsets. `producer`: that of the last batch, if a restore may have written it."""
+    """Compares the committed records of a partition between two offsets, up to the first open transaction.
+
+    `count`: the records that have matched. `offset`: behind the last of them. `producer`: that of the last batch, if a
+    restore may have written the batch outside a transaction.
+    """
 
     def __init__(self, cluster: Cluster, place: tuple[str, int], span: tuple[int, int], deadline: Deadline) -> None:
-        self.offset, self._end_offset = span
+        self.offset, self.count = span[0], 0
         self.producer: tuple[int, int] | None = None
         self._place = place
         self._batches = self._read(cluster, span, deadline)
+        self._ahead: PlainBatch | None = None
         self._decoded: deque[records.NewRecord] = deque()
+        self._runs = [(0, self.offset)]
+        """Index and offset of the first record of each run of consecutive offsets."""
 
     @property
     def is_exhausted(self) -> bool:
-        return self.offset >= self._end_offset
+        self._ahead = self._ahead or next(self._batches, None)
+        return not (self._decoded or self._ahead)
+
+    def offset_of(self, index: int) -> int:
+        """Return the offset of the matched record with this index, from 0."""
+        first, offset = self._runs[bisect_right(self._runs, index, key=lambda run: run[0]) - 1]
+        return offset + index - first
 
     def expect(self, wanted: PlainBatch) -> None:
-        """Raises Declined unless the next records are those of this batch."""
+        """Raises OtherRecords unless the next records are those of this batch."""
         if not self._decoded:
             found = self._next()
             if _content(found) == _content(wanted):
-                self.offset += wanted.header.count
+                self._advance(wanted.header.count)
                 return
             self._decoded.extend(found.new_records())
         for record in wanted.new_records():
@@ -108,27 +132,35 @@ class TargetRecords:
                 self._decoded.extend(self._next().new_records())
             if self._decoded.popleft() != record:
                 raise other_records(self._place, f"the record at offset {self.offset} differs")
-            self.offset += 1
+            self._advance(1)
+
+    def _advance(self, count: int) -> None:
+        self.offset += count
+        self.count += count
 
     def _next(self) -> PlainBatch:
-        found = next(self._batches, None)
-        if found is None or found.header.base_offset != self.offset or not found.header.count:
+        found, self._ahead = self._ahead or next(self._batches, None), None
+        if found is None or found.header.base_offset < self.offset or not found.header.count:
             raise other_records(self._place, f"the record batches differ at offset {self.offset}")
         header = found.header
+        if header.base_offset > self.offset:
+            self.offset = header.base_offset
+            self._runs.append((self.count, self.offset))
         is_ours = header.base_sequence == self.offset & SEQUENCE_MASK and not header.is_transactional
         self.producer = (header.producer_id, header.producer_epoch) if is_ours else None
         return found
 
     def _read(self, cluster: Cluster, span: tuple[int, int], deadline: Deadline) -> Iterator[PlainBatch]:
-        topic, number = self._place
-        options = ConsumeOptions(partitions=(number,), spans={number: span}, timeout_s=deadline.timeout_s)
-        reader = BatchReader(cluster, [topic], options)
+        (topic, number), (first, end) = self._place, span
         deadline.renew()
-        reader.open(deadline)
-        for event in reader.batches():
-            if isinstance(event, PartitionUnreadable):
-                raise event.error
-            for data in event.batches if isinstance(event, Batches) else ():
+        if first < end:
+            end = min(end, list_offsets(cluster, {self._place: LATEST}, True, deadline)[self._place])
+        if first >= end:
+            return
+        reader = SpanReader(cluster, _FETCH, deadline.timeout_s)
+        reader.add({self._place: (first, end)})
+        for event in reader.events():
+            for data in event.batches if isinstance(event, Portion) else ():
                 try:
                     yield PlainBatch(records.check_batch(data), data)
                 except WireError as error:
