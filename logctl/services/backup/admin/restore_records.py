@@ -5,10 +5,11 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile
-from typing import Final
+from typing import Final, NoReturn
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch, is_plain
 from logctl.admin.tier.store_contents import in_parallel
+from logctl.common.errors import OperationFailed
 from logctl.services.backup.model.points import Extent
 from logctl.services.backup.model.selection import SelectedTopic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
@@ -16,6 +17,13 @@ from logctl.wire.errors import WireError
 from logctl.wire.records import NewRecord, iter_batches, read_header, unchecked_records
 
 _READ_AHEAD_THREADS: Final = 2
+
+
+def refuse_damage(damage: BackupDamaged) -> NoReturn:
+    hint = (
+        "choose a --point that `logctl backup verify` does not list, or add --skip-damaged to restore the other records"
+    )
+    raise OperationFailed(damage.message, hint)
 
 
 class PartitionRecords:

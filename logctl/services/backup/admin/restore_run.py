@@ -7,11 +7,9 @@ only after all its records were compared with the backup.
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping
-from contextlib import suppress
-from typing import Any, Final, NoReturn, TypedDict
+from typing import Final, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
@@ -35,19 +33,21 @@ from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.group_kinds import SHARE
-from logctl.client.admin.group_states import has_members, listed_groups, named_groups
-from logctl.client.admin.groups import GroupOverview
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets
 from logctl.client.admin.share_positions import read_offsets
 from logctl.client.deadline import Backoff
-from logctl.common.atomic_write import atomic_write
-from logctl.common.errors import Declined, LogctlError, OperationFailed
-from logctl.common.folders import state_home
-from logctl.common.private_folders import make_private_folder
+from logctl.common.errors import Declined, OperationFailed
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.location import StoreLocation, open_backups
-from logctl.services.backup.admin.restore_records import PartitionRecords
-from logctl.services.backup.admin.unfinished import has_interim_settings
+from logctl.services.backup.admin.restore_groups import existing_groups, refuse_members, running_consumers
+from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
+from logctl.services.backup.admin.restore_target import (
+    RestoreNote,
+    existing_topic,
+    is_unfinished,
+    name_taken,
+    raise_first,
+)
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupDamaged
@@ -66,78 +66,6 @@ class RestoreArguments(TypedDict):
     groups: list[str]
     skip_damaged: bool
     request: str  # equal for repetitions of a command
-
-
-class RestoreNote:
-    """What this machine remembers of a restore into a topic: the `producer`, so that brokers drop a killed run's late
-    request, and the `finished` source, because compaction and new records rule out a later comparison."""
-
-    def __init__(self, topic: Topic) -> None:
-        self._path = state_home() / "restores" / topic.id_text / "backup.json"
-        self._has_id = any(topic.topic_id)
-        self.fields: dict[str, Any] = {}
-        with suppress(OSError, ValueError, TypeError):
-            self.fields = dict(json.loads(self._path.read_bytes()))
-
-    def has_finished(self, source: TopicSource, groups: Collection[str]) -> bool:
-        return self.fields.get("finished") == source and set(groups) <= set(self.fields.get("groups", ()))
-
-    def save(self, **fields: Any) -> None:
-        self.fields |= fields
-        if self._has_id:
-            with suppress(OSError):
-                make_private_folder(self._path.parent)
-                atomic_write(self._path, json.dumps(self.fields), 0o600)
-
-
-def existing_topic(session: Session, name: str) -> Topic | None:
-    keep_going(session)
-    snapshot = observe_topics(session.cluster, SnapshotRequest((name,), configs=True), session.deadline)
-    snapshot.raise_failure(name)
-    return snapshot.topics.get(name)
-
-
-def existing_groups(session: Session, names: Collection[str]) -> dict[str, GroupOverview]:
-    failures: Failures = {}
-    groups = listed_groups(session.cluster, names.__contains__, failures, session.deadline) if names else {}
-    _raise_first(failures)
-    return groups
-
-
-def refuse_members(groups: Mapping[str, GroupOverview]) -> None:
-    if active := [name for name, group in groups.items() if has_members(group.state)]:
-        raise _has_members(active)
-
-
-def _has_members(groups: Collection[str]) -> Declined:
-    return Declined(
-        f"cannot restore the offsets of {named_groups(groups)} while consumers are running",
-        "stop the consumers and repeat the command, or use `logctl backup restore` with --no-groups",
-    )
-
-
-def refuse_damage(damage: BackupDamaged) -> NoReturn:
-    hint = (
-        "choose a --point that `logctl backup verify` does not list, or add --skip-damaged to restore the other records"
-    )
-    raise OperationFailed(damage.message, hint)
-
-
-def is_unfinished(topic: Topic) -> bool:
-    """Return whether the topic has the settings of a running restore."""
-    return has_interim_settings(topic.configs or {}) and "finished" not in RestoreNote(topic).fields
-
-
-def name_taken(name: str) -> Declined:
-    return Declined(
-        f"topic {name} already exists, and is not an unfinished restore of this backup",
-        "restore under another name with --as NAME, select other topics with --topic, or delete the topic first",
-    )
-
-
-def _raise_first(errors: Mapping[Any, LogctlError | None]) -> None:
-    for error in filter(None, errors.values()):
-        raise error
 
 
 def _interim_topic(arguments: RestoreArguments) -> CreateTopicArguments:
@@ -163,7 +91,7 @@ class _TopicRestore:
             return f"topic {self._name} was already restored"
         refuse_members(existing_groups(session, arguments["groups"]))
         if existing is None:
-            _raise_first(create(session, _interim_topic(arguments), False))
+            raise_first(create(session, _interim_topic(arguments), False))
         topic = awaited_topic(self._cluster, self._name, self._deadline)
         if len(topic.partitions) != len(self._selected.saved["partitions"]):
             raise name_taken(self._name)
@@ -176,7 +104,7 @@ class _TopicRestore:
         if is_open:
             final = {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]}
             keep_going(session)
-            _raise_first(alter_settings(self._cluster, {Entity("topic", self._name): final}, self._deadline, False))
+            raise_first(alter_settings(self._cluster, {Entity("topic", self._name): final}, self._deadline, False))
             self._await_settings(final)
         for message in self._skipped:
             yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
@@ -236,7 +164,7 @@ class _TopicRestore:
 
         def committed(groups: Collection[str]) -> OffsetsByGroup:
             offsets = read_offsets(self._cluster, groups, shares, failures, self._deadline)
-            _raise_first(failures)
+            raise_first(failures)
             return offsets
 
         keep_going(self._session)
@@ -252,7 +180,7 @@ class _TopicRestore:
         def is_committed() -> bool:
             """A coordinator refuses a topic that is not yet in its metadata, so the commit is repeated."""
             if active := commit_offsets(self._cluster, wanted, failures, self._deadline, shares=shares):
-                raise _has_members(active)
+                raise running_consumers(active)
             if all(error.kafka_name.startswith("UNKNOWN_TOPIC") for error in failures.values()):
                 failures.clear()
             seen = committed(wanted)

@@ -30,17 +30,14 @@ from logctl.client.deadline import now_ms
 from logctl.client.positions import Range, ranges
 from logctl.common.errors import Declined
 from logctl.services.backup.admin.location import StoreLocation
-from logctl.services.backup.admin.restore_records import PartitionRecords
-from logctl.services.backup.admin.restore_run import (
-    RESTORE,
-    RestoreArguments,
+from logctl.services.backup.admin.restore_groups import existing_groups, refuse_members
+from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
+from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments
+from logctl.services.backup.admin.restore_target import (
     RestoreNote,
-    existing_groups,
     existing_topic,
     is_unfinished,
     name_taken,
-    refuse_damage,
-    refuse_members,
 )
 from logctl.services.backup.admin.unfinished import INTERIM_TIMESTAMP_LIMIT
 from logctl.services.backup.admin.until_warnings import until_warnings
