@@ -21,7 +21,7 @@ _RETRIES: Final = {
     "retry_timeout": timedelta(seconds=5),
     "backoff": {"init_backoff": timedelta(milliseconds=50), "max_backoff": timedelta(milliseconds=500), "base": 2},
 }
-"""Enough for a closed connection or a single 503. The broker repeats failed jobs with its own backoff."""
+"""Enough for a closed connection or a single 503. Brokers and backups add retries with their own backoff."""
 _NO_TIMEOUT: Final = timedelta(days=7)
 _CHECKSUM_VARIABLE: Final = "AWS_CHECKSUM_ALGORITHM"
 

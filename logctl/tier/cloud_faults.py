@@ -26,6 +26,10 @@ _NETWORK: Final = (
 )
 _REGION_CODES: Final = ("PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException")
 _TOKEN_CODES: Final = ("ExpiredToken", "InvalidToken", "TokenRefreshRequired")
+_TRANSIENT_STATUSES: Final = (408, 429, 500, 502, 503, 504)
+_TRANSIENT_CODES: Final = ("SlowDown", "InternalError", "ServiceUnavailable", "RequestTimeout", "OperationAborted")
+_MISCONFIGURED: Final = re.compile(r"InvalidCertificate|InvalidContentType|InvalidMessage|not known|No address")
+"""Errors of TLS, and the resolver's answer that a name does not exist."""
 
 
 class CloudFailure(NamedTuple):
@@ -49,6 +53,12 @@ class CloudFailure(NamedTuple):
     @property
     def is_timeout(self) -> bool:
         return re.search(_NETWORK[0][0], self.text) is not None
+
+    @property
+    def is_transient(self) -> bool:
+        if self.status or self.code:
+            return self.status in _TRANSIENT_STATUSES or self.code in _TRANSIENT_CODES
+        return not _MISCONFIGURED.search(self.text) and any(re.search(pattern, self.text) for pattern, _ in _NETWORK)
 
     def fault(self, store: str, action: str, secrets: Sequence[str]) -> StoreFault:
         """`store`: its URL and endpoint. `action`: a noun, such as "an upload"."""

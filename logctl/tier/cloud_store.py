@@ -125,7 +125,9 @@ class CloudStore:
                 with suppress(UsageError):  # the credentials may have been replaced at their source
                     self._clients = BucketClients(self._url, self._settings)
             where = f"{self.url} at {clients.endpoint}" if clients.endpoint else self.url
-            raise failure.fault(where, action, clients.secrets) from None
+            fault = failure.fault(where, action, clients.secrets)
+            fault.is_transient = failure.is_transient
+            raise fault from None
         if is_long and time.monotonic() - begun_s < TIMEOUT_S:
             self._upload_timeouts = 0
 

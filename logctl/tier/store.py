@@ -14,7 +14,10 @@ from logctl.tier.names import VERIFY_COMMAND
 
 
 class StoreFault(OperationFailed):
-    """The store is unreachable, refuses a request, or has failed. A later attempt may succeed."""
+    """The store is unreachable, refuses a request, or has failed. A later attempt may succeed. `is_transient`: the
+    store is busy or the network has failed, so the fault can end without a change by the operator."""
+
+    is_transient = False
 
 
 class ObjectDamaged(StoreFault):

@@ -43,7 +43,7 @@ def list_(session: Session, *, store: _Store = None, store_config: _StoreSetting
     from logctl.services.backup.admin.location import StoreOptions, open_backups
     from logctl.services.backup.admin.reads import list_points
 
-    return list_points(open_backups(StoreOptions(store, store_config).locate(session)), topics)
+    return list_points(open_backups(StoreOptions(store, store_config).locate(session), session), topics)
 
 
 @read(FAULTS, example="--store /mnt/backup --max-age 2h")
@@ -67,7 +67,7 @@ def verify(
     from logctl.services.backup.admin.location import StoreOptions, open_backups
     from logctl.services.backup.admin.reads import verify_store
 
-    backups = open_backups(StoreOptions(store, store_config).locate(session))
+    backups = open_backups(StoreOptions(store, store_config).locate(session), session)
     return verify_store(session, backups, _age_ms("--max-age", max_age))
 
 

@@ -9,7 +9,6 @@ from typing import Final
 
 from logctl.admin.changes.events import Progressed
 from logctl.admin.contexts.session import Session
-from logctl.admin.tier.store_contents import in_parallel
 from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import PartitionUnreadable, Portion, PositionMoved, SpanReader
 from logctl.client.positions import TopicPartition
@@ -72,7 +71,7 @@ class RecordCopy:
     def run(self, spans: Spans) -> Iterator[Progressed]:
         """Copy the spans. All objects are durable when the iterator ends."""
         total = sum(end - first for first, end in spans.values())
-        for size_bytes in in_parallel(self._upload, self._objects(spans), _UPLOAD_THREADS):
+        for size_bytes in self._store.in_parallel(self._upload, self._objects(spans), _UPLOAD_THREADS):
             self.added_bytes += size_bytes
             yield Progressed("offset", self._done_offsets, total)
 

@@ -18,7 +18,6 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.tier.store_contents import in_parallel
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
@@ -41,7 +40,7 @@ from logctl.services.backup.model.points import (
     point_time_ms,
     total_bytes,
 )
-from logctl.services.backup.model.store import BackupDamaged
+from logctl.services.backup.model.store import DATA_THREADS, BackupDamaged
 
 _RESOURCE: Final = Resource("backup-point", "new")
 _TRANSACTION_WAIT_S: Final = 2.0
@@ -66,7 +65,7 @@ class CreateRequest(NamedTuple):
 
     def resolve(self, session: Session) -> ReadyPlan:
         location = self.store.locate(session)
-        url = open_backups(location).url
+        url = open_backups(location, session).url
         names = [
             topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not is_internal(topic)
         ]
@@ -89,7 +88,7 @@ class PointRun:
         self, session: Session, arguments: CreateArguments, deletion: str = "", *, rereads: bool = False
     ) -> None:
         self._session, self._arguments, self._deletion, self._rereads = session, arguments, deletion, rereads
-        self._store = open_backups(arguments["store"])
+        self._store = open_backups(arguments["store"], session)
         self._earlier: dict[str, tuple[str, SavedTopic]] = {}
         """By name, the topic's last point and the topic in that point."""
         self.source = BackupSource(session, arguments["topics"])
@@ -197,7 +196,7 @@ class PointRun:
     def _damaged(self, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
         extents = [extent for partition in saved.values() for extent in partition["extents"]]
         faults = self._store.absent(extents)
-        for damage in in_parallel(self._store.damage_of, extents if self._rereads else ()):
+        for damage in self._store.in_parallel(self._store.damage_of, extents if self._rereads else (), DATA_THREADS):
             keep_going(self._session)
             faults |= {damage.key: damage} if damage else {}
         for damage in faults.values():

@@ -57,7 +57,7 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         return plan._replace(warnings=(*plan.warnings, _SWITCHED_OFF))
     try:
         location = StoreOptions().locate(session)
-        url = open_backups(location).url
+        url = open_backups(location, session).url
     except LogctlError as error:
         raise _not_saved(error) from error
     topics = observe_topics(session.cluster, SnapshotRequest(names), session.deadline).topics
@@ -114,7 +114,9 @@ def saved_hint(deletions: Sequence[SavedDeletion]) -> str:
     """Return the commands that restore the points of a plan's deletions under other names."""
     point_ids = {}
     with suppress(LogctlError):
-        point_ids = {point["deletion"]: point["id"] for point in open_backups(deletions[0]["store"]).points().points}
+        point_ids = {
+            point["deletion"]: point["id"] for point in open_backups(deletions[0]["store"], None).points().points
+        }
     commands = [
         f"`logctl backup restore --topic {saved['name']} --point {point_ids[saved['label']]} --as NAME`"
         for saved in deletions
@@ -135,7 +137,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         if step.action != _UNDELETE or "label" not in step.arguments:
             steps.append(step)
             continue
-        name, store = step.arguments["name"], open_backups(step.arguments["store"])
+        name, store = step.arguments["name"], open_backups(step.arguments["store"], session)
         points = [point for point in store.points().points if point["deletion"] == step.arguments["label"]]
         if not points:
             message = f"the point from before the deletion of topic {name} was pruned from {store.url}, or is damaged"

@@ -8,6 +8,7 @@ from typing import NamedTuple, TypedDict
 from logctl.admin.contexts.session import Session
 from logctl.admin.tier.store_access import open_named_store
 from logctl.common.errors import UsageError
+from logctl.services.backup.admin.retries import RetryingStore, parallel_requests
 from logctl.services.backup.model.store import BackupStore
 from logctl.tier.location import url_of
 
@@ -33,5 +34,9 @@ class StoreOptions(NamedTuple):
         return StoreLocation(url=url_of(url), settings=dict(self.settings or {}))
 
 
-def open_backups(location: StoreLocation) -> BackupStore:
-    return BackupStore(open_named_store(location["url"], location["settings"], "--store"))
+def open_backups(location: StoreLocation, session: Session | None) -> BackupStore:
+    """Open a store. Transient errors are retried until the session's timeout, and not at all without a session."""
+    objects = open_named_store(location["url"], location["settings"], "--store")
+    if session is not None:
+        objects = RetryingStore(objects, session.timeout_s, session.deadline, session.front_end.note)
+    return BackupStore(objects, parallel_requests)

@@ -45,7 +45,7 @@ class PruneRequest(NamedTuple):
 
     def resolve(self, session: Session) -> ReadyPlan:
         location = self.store.locate(session)
-        store = open_backups(location)
+        store = open_backups(location, session)
         points, damaged = store.points()
         ids, removed = {*damaged, *(point["id"] for point in points)}, set(self.points)
         if unknown := sorted(removed - ids):
@@ -130,7 +130,7 @@ def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 @action("backup-store.prune")
 def prune(session: Session, arguments: PruneArguments, dry: bool) -> Outcomes:
-    store, removed = open_backups(arguments["store"]), set(arguments["points"])
+    store, removed = open_backups(arguments["store"], session), set(arguments["points"])
     if dry:
         return {}
     if not set(_last_copies(store.points().points, removed)) <= set(arguments["last_copies"]):

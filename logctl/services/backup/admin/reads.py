@@ -7,14 +7,13 @@ from collections.abc import Iterator, Sequence
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.tier.store_contents import in_parallel
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
 from logctl.services.backup.model.points import Point, extents_of, point_time_ms
 from logctl.services.backup.model.selection import indispensable, overdue_topics
-from logctl.services.backup.model.store import BackupDamaged, BackupStore
+from logctl.services.backup.model.store import DATA_THREADS, BackupDamaged, BackupStore
 
 
 def list_points(store: BackupStore, patterns: Sequence[str]) -> View:
@@ -58,7 +57,9 @@ class PointChecker:
         extents = {(extent["object"], extent["position"]): extent for extent in extents_of(topics.values())}
         unread = {place: extent for place, extent in extents.items() if place not in self._results}
         with self._session.front_end.progress() as show:
-            for place, result in zip(unread, in_parallel(self._store.damage_of, unread.values()), strict=True):
+            for place, result in zip(
+                unread, self._store.in_parallel(self._store.damage_of, unread.values(), DATA_THREADS), strict=True
+            ):
                 self._results[place] = result
                 self.read_bytes += unread[place]["size_bytes"]
                 show(f"verifying point {point_id}: {size_text(self.read_bytes)} read")

@@ -60,7 +60,7 @@ class RestoreRequest(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         location, until_ms, digest = self.store.locate(session), self._until_ms(), self._digest(session)
-        store = open_backups(location)
+        store = open_backups(location, session)
         warnings = store.lost_point_warnings()
         points = self._points(store, warnings)
         names = self._names(points, until_ms, warnings)

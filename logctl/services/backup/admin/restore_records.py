@@ -8,8 +8,8 @@ from itertools import takewhile
 from typing import Final, NoReturn
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch, is_plain
-from logctl.admin.tier.store_contents import in_parallel
 from logctl.common.errors import OperationFailed
+from logctl.services.backup.admin.retries import parallel_requests
 from logctl.services.backup.model.points import Extent
 from logctl.services.backup.model.selection import SelectedTopic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
@@ -48,7 +48,7 @@ class PartitionRecords:
 
     def batches(self) -> Iterator[PlainBatch]:
         for extent, data in zip(
-            self._extents, in_parallel(self._read, self._extents, _READ_AHEAD_THREADS), strict=True
+            self._extents, parallel_requests(self._read, self._extents, _READ_AHEAD_THREADS), strict=True
         ):
             if isinstance(data, BackupDamaged):
                 self._on_damage(data)

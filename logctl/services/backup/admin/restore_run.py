@@ -77,7 +77,7 @@ class _TopicRestore:
     def __init__(self, session: Session, arguments: RestoreArguments) -> None:
         self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
         self._arguments, self._name = arguments, arguments["topic"]["name"]
-        self._store = open_backups(arguments["store"])
+        self._store = open_backups(arguments["store"], session)
         self._selected = select_topic(arguments["source"], self._store.index)
         self._total_bytes = total_bytes(extents_of([self._selected.saved]))
         self._skipped: dict[str, None] = {}

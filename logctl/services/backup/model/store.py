@@ -11,11 +11,10 @@ import gzip
 import json
 import re
 import zlib
-from collections.abc import Collection, Iterable, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
 from logctl.common.errors import OperationFailed, Unsupported
 from logctl.services.backup.model.points import Extent, Point, PointIndex
@@ -28,7 +27,15 @@ _KEY: Final = re.compile(
     r"(?:points|indexes|data/(?!\.\./)[a-z0-9._-]+)/(\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8})"
     r"(?:\.json\.gz|-\d+\.log)(?:\.[0-9a-f]+\.partial)?"
 )
-_READ_THREADS: Final = 8
+DATA_THREADS: Final = 8
+_POINT_THREADS: Final = 32
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
+
+
+class ParallelMap(Protocol):
+    def __call__(self, function: Callable[[_Item], _Result], items: Iterable[_Item], threads: int) -> Iterator[_Result]:
+        """Yield the results in the order of the items."""
 
 
 class BackupDamaged(ObjectDamaged):
@@ -68,8 +75,8 @@ def run_of(key: str) -> str:
 class BackupStore:
     """The backups in one object store. Methods raise BackupDamaged, and StoreFault if the store itself fails."""
 
-    def __init__(self, objects: ObjectStore) -> None:
-        self.objects = objects
+    def __init__(self, objects: ObjectStore, in_parallel: ParallelMap) -> None:
+        self.objects, self.in_parallel = objects, in_parallel
         self.url = objects.url
         self.index = lru_cache(2)(self._index)
 
@@ -88,8 +95,7 @@ class BackupStore:
             except BackupDamaged as damage:
                 stored.damaged[point_id] = damage
 
-        with ThreadPoolExecutor(_READ_THREADS) as pool:
-            list(pool.map(read, self.point_ids()))
+        list(self.in_parallel(read, self.point_ids(), _POINT_THREADS))
         stored.points.sort(key=lambda point: point["id"])
         return stored
 
