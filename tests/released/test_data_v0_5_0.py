@@ -1,9 +1,12 @@
 """The current code opens the data of release 0.5.0; `v0.5.0/write_data.py` lists it."""
 
 import json
+import os
+import subprocess
+import sys
 
 import pytest
-from released.archives import opened, unpack
+from released.archives import opened, released_program, unpack
 from released.clients import values
 from released.since_f93c5efa import committed_offset, rows
 from released.since_v0_4_0 import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
@@ -41,6 +44,24 @@ def test_rules_mutes_and_listings_still_hold(guarded):
 def test_a_window_stays_open_by_the_time_of_its_partition(guarded):
     guarded("record", "produce", "sales", "--partition", "0", "-K", "=", stdin=b'north={"sold": 2000}\n')
     settles(lambda: rows(guarded, "SELECT shop, total FROM minutes ORDER BY 1"), ["north,2", "south,1"], 60)
+
+
+def test_a_store_is_continued_and_the_release_cannot_prune_it(guarded, release, tmp_path):
+    store = guarded.folder / "backups"
+    guarded("record", "produce", "sales", "--partition", "1", "-K", "=", stdin=b'south={"sold": 3600001}\n')
+    guarded("backup", "create", "-y")
+    objects = set(store.rglob("*"))
+    for path in objects:
+        os.utime(path, (0, 0))
+    prune = "backup", "prune", "--store", str(store), "--older-than", "1ms", "-y"
+    env = guarded.env | released_program(release, tmp_path)
+    done = subprocess.run([sys.executable, "-Pm", "logctl", *prune], env=env, capture_output=True, check=False)
+    assert (done.returncode, b"has format version 2" in done.stderr, set(store.rglob("*"))) == (1, True, objects)
+    guarded(*prune)
+    assert len(list(store.glob("data/sales/*"))) == 2  # the release's object is still in use
+    guarded("backup", "verify")
+    guarded("backup", "restore", "--topic", "sales", "--as", "restored-sales", "--no-groups", "-y")
+    assert sorted(values(GUARDED, "restored-sales")) == sorted(values(GUARDED, "sales"))
 
 
 def test_the_flush_journal_restores_the_ends_of_segments(release, tmp_path):

@@ -164,10 +164,35 @@ def test_a_damaged_object_is_named(site, folder, harm):
         assert site.values(site.topic) == "abcd"
 
 
+def test_read_last_reads_new_objects_and_checks_the_size_of_old_objects(site):
+    site.save()
+    [path], verify = site.objects("data"), "backup verify --read-last 2d"
+    path.write_bytes(path.read_bytes()[::-1])
+    assert "wrong checksum" in site.run(verify, 1)
+    os.utime(path, (0, 0))
+    assert "were not read" in site.run(verify)
+    site.run("backup verify", 1)
+    os.truncate(path, 1)
+    os.utime(path, (0, 0))
+    assert "too short" in site.run(verify, 1)
+
+
+@pytest.mark.parametrize("folder", ["extents/a", "extents/b", "extents"])
+def test_the_next_point_does_not_need_a_damaged_list(site, folder):
+    site.save()
+    for path in site.objects(folder):
+        path.write_text("x")
+    assert "is damaged" in site.save()
+    faults = json.loads(site.run("backup verify -o json", 1))["faults"]
+    assert {point for fault in faults for point in fault["points"]} == {site.points()[0]["name"]}
+    site.restore()
+    assert site.values() == "abc"
+
+
 def test_a_newer_format_is_refused(site):
     site.save()
-    site.objects("points")[0].write_bytes(gzip.compress(b'{"logctl_backup": 2}'))
-    assert "format version 2" in site.run("backup prune --older-than 1ms -y", 1)
+    site.objects("points")[0].write_bytes(gzip.compress(b'{"logctl_backup": 3}'))
+    assert "format version 3" in site.run("backup prune --older-than 1ms -y", 1)
 
 
 def test_both_directions_survive_a_kill(site):

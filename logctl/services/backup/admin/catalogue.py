@@ -59,6 +59,13 @@ def verify(
             "DURATION",
         ),
     ] = None,
+    read_last: Annotated[
+        str | None,
+        Argument(
+            "Download only the records saved in this time, such as 2d, and check only the size of older objects.",
+            "DURATION",
+        ),
+    ] = None,
 ) -> View:
     """Read all points with their records, and list the missing and damaged objects. No cluster is needed.
 
@@ -67,8 +74,8 @@ def verify(
     from logctl.services.backup.admin.location import StoreOptions, open_backups
     from logctl.services.backup.admin.reads import verify_store
 
-    backups = open_backups(StoreOptions(store, store_config).locate(session), session)
-    return verify_store(session, backups, _age_ms("--max-age", max_age))
+    backups = open_backups(StoreOptions(store, store_config).locate(session), session, checks_copies=True)
+    return verify_store(session, backups, _age_ms("--max-age", max_age), _age_ms("--read-last", read_last))
 
 
 @change(actions="backup-point.create", example={"store": "/mnt/backup"}, restricted_by=("topics",))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import suppress
+from operator import itemgetter
 from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
@@ -40,7 +41,7 @@ from logctl.services.backup.model.points import (
     point_time_ms,
     total_bytes,
 )
-from logctl.services.backup.model.store import DATA_THREADS, BackupDamaged
+from logctl.services.backup.model.store import BackupDamaged
 
 _RESOURCE: Final = Resource("backup-point", "new")
 _TRANSACTION_WAIT_S: Final = 2.0
@@ -88,7 +89,7 @@ class PointRun:
         self, session: Session, arguments: CreateArguments, deletion: str = "", *, rereads: bool = False
     ) -> None:
         self._session, self._arguments, self._deletion, self._rereads = session, arguments, deletion, rereads
-        self._store = open_backups(arguments["store"], session)
+        self._store = open_backups(arguments["store"], session, checks_copies=True)
         self._earlier: dict[str, tuple[str, SavedTopic]] = {}
         """By name, the topic's last point and the topic in that point."""
         self.source = BackupSource(session, arguments["topics"])
@@ -126,7 +127,7 @@ class PointRun:
             warnings=source.warnings,
             failures=source.failures,
         )
-        self._store.commit(point, index, {point_id for point_id, _ in self._earlier.values()})
+        self._store.commit(point, index, {name: point_id for name, (point_id, _) in self._earlier.items()})
         keep_going(session)
         return point
 
@@ -144,8 +145,8 @@ class PointRun:
                     del wanted[name]
             except BackupDamaged as damage:
                 damaged[point["id"]] = damage
-        for error in damaged.values():
-            self._session.front_end.warn(error.message)
+        for message in sorted({error.message for error in (*damaged.values(), *self._store.damaged_lists())}):
+            self._session.front_end.warn(message)
 
     def _take_over(self, point_id: str) -> Spans:
         """Fill the partitions with what earlier points have, and return the offsets that are left to fetch."""
@@ -196,7 +197,7 @@ class PointRun:
     def _damaged(self, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
         extents = [extent for partition in saved.values() for extent in partition["extents"]]
         faults = self._store.absent(extents)
-        for damage in self._store.in_parallel(self._store.damage_of, extents if self._rereads else (), DATA_THREADS):
+        for _, damage in self._store.check(sorted(extents, key=itemgetter("object")) if self._rereads else ()):
             keep_going(self._session)
             faults |= {damage.key: damage} if damage else {}
         for damage in faults.values():

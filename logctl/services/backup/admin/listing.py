@@ -36,6 +36,7 @@ class OfVerification(OfBackups):
     points: int
     read_bytes: int
     last_complete_ms: Annotated[int | None, "time of the last complete point"]
+    unread_bytes: Annotated[int, "size of the records that are present, but older than --read-last"]
 
 
 POINTS: Final = Listing(

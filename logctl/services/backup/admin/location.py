@@ -34,9 +34,9 @@ class StoreOptions(NamedTuple):
         return StoreLocation(url=url_of(url), settings=dict(self.settings or {}))
 
 
-def open_backups(location: StoreLocation, session: Session | None) -> BackupStore:
+def open_backups(location: StoreLocation, session: Session | None, *, checks_copies: bool = False) -> BackupStore:
     """Open a store. Transient errors are retried until the session's timeout, and not at all without a session."""
     objects = open_named_store(location["url"], location["settings"], "--store")
     if session is not None:
         objects = RetryingStore(objects, session.timeout_s, session.deadline, session.front_end.note)
-    return BackupStore(objects, parallel_requests)
+    return BackupStore(objects, parallel_requests, checks_copies=checks_copies)

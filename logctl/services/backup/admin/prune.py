@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Sequence
+from itertools import chain
 from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
@@ -17,9 +17,10 @@ from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
-from logctl.services.backup.model.points import Point, extents_of, point_time_ms
+from logctl.services.backup.model.points import Point, point_time_ms
 from logctl.services.backup.model.selection import indispensable
-from logctl.services.backup.model.store import BackupDamaged, BackupStore, index_key, point_key, run_of
+from logctl.services.backup.model.store import BackupDamaged, BackupStore, point_key, run_of
+from logctl.services.backup.model.usage import Usage
 from logctl.tier.store import StoredObject
 
 _ABANDONED_MS: Final = 24 * 3_600_000
@@ -75,10 +76,11 @@ class PruneRequest(NamedTuple):
         )
 
 
-def _require_objects(store: BackupStore, point_ids: Iterable[str]) -> None:
-    for point_id in point_ids:
-        for damage in store.absent(extents_of(store.index(point_id)["topics"].values())).values():
-            raise damage
+def _require_objects(store: BackupStore, point_ids: Collection[str]) -> None:
+    usage = Usage(store, point_ids)
+    absent = store.absent(chain.from_iterable(usage.extents()))
+    for damage in (*usage.unreadable, *absent.values()):
+        raise damage
 
 
 def _last_copies(points: Sequence[Point], removed: Collection[str]) -> list[str]:
@@ -101,26 +103,31 @@ def _loss_warnings(points: Sequence[Point], removed: Collection[str], lost: Sequ
         yield f"these topics stay saved, but deleted topics of the same names lose their backups: {listed(earlier, 20)}"
 
 
-def _keys_of(store: BackupStore, point_id: str) -> set[str]:
-    extents = extents_of(store.index(point_id)["topics"].values())
-    return {point_key(point_id), index_key(point_id), *(extent["object"] for extent in extents)}
-
-
 def _runs_used_by(store: BackupStore, point_ids: Collection[str]) -> set[str]:
-    runs = set(point_ids)
-    for point_id in point_ids:
-        with suppress(BackupDamaged):
-            runs.update(map(run_of, _keys_of(store, point_id)))
-    return runs
+    return set(map(run_of, Usage(store, point_ids).needed_keys()))
 
 
 def _unneeded(store: BackupStore, ended_runs: set[str], removed: Collection[str]) -> list[StoredObject]:
     """Return the objects that neither a remaining point nor a running backup needs. Raises BackupDamaged if the needs
     of a remaining point are unknown."""
-    objects = store.listing("points", "indexes", "data")
+    objects = store.listing("points", "indexes", "extents", "data")
     running = {run_of(entry.key) for entry in objects if now_ms() - entry.modified_ms < _ABANDONED_MS} - ended_runs
-    needed = {key for point_id in store.point_ids().difference(removed) for key in _keys_of(store, point_id)}
+    usage = Usage(store, store.point_ids().difference(removed))
+    needed = usage.needed_keys()
+    if usage.unreadable:
+        raise usage.unreadable[0]
     return [entry for entry in objects if entry.key not in needed and run_of(entry.key) not in running]
+
+
+def remove_points(store: BackupStore, removed: set[str]) -> int:
+    """Remove points and all unneeded objects, and return the size of those objects."""
+    ended_runs = _runs_used_by(store, removed)
+    store.objects.delete([point_key(point_id) for point_id in removed & store.point_ids()])
+    unneeded = _unneeded(store, ended_runs, ())
+    store.objects.delete([entry.key for entry in unneeded])
+    if left := sorted(removed & store.point_ids()):
+        raise OperationFailed(f"{store.url} still has the points {listed(left)}", "check the store's write protection")
+    return sum(entry.size_bytes for entry in unneeded)
 
 
 def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -135,14 +142,8 @@ def prune(session: Session, arguments: PruneArguments, dry: bool) -> Outcomes:
         return {}
     if not set(_last_copies(store.points().points, removed)) <= set(arguments["last_copies"]):
         raise StalePlan("other points have been removed since the preview", "repeat the command")
-    ended_runs = _runs_used_by(store, removed)
-    store.objects.delete([point_key(point_id) for point_id in removed & store.point_ids()])
-    unneeded = _unneeded(store, ended_runs, ())
-    store.objects.delete([entry.key for entry in unneeded])
-    if left := sorted(removed & store.point_ids()):
-        raise OperationFailed(f"{store.url} still has the points {listed(left)}", "check the store's write protection")
+    size_bytes = remove_points(store, removed)
     session.deadline.renew()
-    size_bytes = sum(entry.size_bytes for entry in unneeded)
     sentence = f"removed {counted(len(removed), 'point')} and {size_text(size_bytes)} from {store.url}"
     return explained(_RESOURCE, sentence, {"removed_points": len(removed), "removed_bytes": size_bytes})
 

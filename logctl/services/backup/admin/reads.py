@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from operator import itemgetter
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
@@ -11,9 +13,10 @@ from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
-from logctl.services.backup.model.points import Point, extents_of, point_time_ms
+from logctl.services.backup.model.points import Extent, Point, point_time_ms
 from logctl.services.backup.model.selection import indispensable, overdue_topics
-from logctl.services.backup.model.store import DATA_THREADS, BackupDamaged, BackupStore
+from logctl.services.backup.model.store import BackupDamaged, BackupStore
+from logctl.services.backup.model.usage import Usage
 
 
 def list_points(store: BackupStore, patterns: Sequence[str]) -> View:
@@ -41,43 +44,50 @@ def _listed(point: Point) -> ListedPoint:
 
 
 class PointChecker:
-    """Reads the records of points. An extent that several points share is read once."""
+    """Checks the objects of points. An extent that several points share is read once. Of the data objects that were
+    written before `read_since_ms`, only the size is checked."""
 
-    def __init__(self, session: Session, store: BackupStore) -> None:
-        self._session, self._store = session, store
-        self._results: dict[tuple[str, int], BackupDamaged | None] = {}
-        self.read_bytes = 0
+    def __init__(self, store: BackupStore, read_since_ms: float | None = None) -> None:
+        self._store = store
+        self._old_sizes: dict[str, int] = {}
+        if read_since_ms is not None:
+            self._old_sizes = {key: size for key, size, time_ms in store.listing("data") if time_ms < read_since_ms}
+        self.read_bytes = self.unread_bytes = 0
 
-    def damage(self, point_id: str) -> Iterator[BackupDamaged]:
-        try:
-            topics = self._store.index(point_id)["topics"]
-        except BackupDamaged as damage:
-            yield damage
-            return
-        extents = {(extent["object"], extent["position"]): extent for extent in extents_of(topics.values())}
-        unread = {place: extent for place, extent in extents.items() if place not in self._results}
-        with self._session.front_end.progress() as show:
-            for place, result in zip(
-                unread, self._store.in_parallel(self._store.damage_of, unread.values(), DATA_THREADS), strict=True
-            ):
-                self._results[place] = result
-                self.read_bytes += unread[place]["size_bytes"]
-                show(f"verifying point {point_id}: {size_text(self.read_bytes)} read")
-        yield from filter(None, map(self._results.get, extents))
+    def damage(self, point_ids: Collection[str], show: Callable[[str], None]) -> Iterator[tuple[str, BackupDamaged]]:
+        """Yield each point's id with each damaged object that the point needs. `show` gets the progress."""
+        usage, damaged = Usage(self._store, point_ids), {}
+        for extent, damage in self._store.check(self._extents_to_read(usage)):
+            if damage:
+                damaged[extent["object"], extent["position"]] = damage
+            self.read_bytes += extent["size_bytes"]
+            show(f"verifying: {size_text(self.read_bytes)} read")
+        yield from usage.affected_points(damaged)
+
+    def _extents_to_read(self, usage: Usage) -> Iterator[Extent]:
+        positions: defaultdict[str, set[int]] = defaultdict(set)
+        for extents in usage.extents():
+            unseen = [extent for extent in extents if extent["position"] not in positions[extent["object"]]]
+            for extent in sorted(unseen, key=itemgetter("object")):
+                positions[extent["object"]].add(extent["position"])
+                if extent["position"] + extent["size_bytes"] <= self._old_sizes.get(extent["object"], 0):
+                    self.unread_bytes += extent["size_bytes"]
+                else:
+                    yield extent
 
 
-def verify_store(session: Session, store: BackupStore, max_age_ms: float | None) -> View:
+def verify_store(session: Session, store: BackupStore, max_age_ms: float | None, read_last_ms: float | None) -> View:
     points, damaged = store.points()
     last = next((row for row in map(_listed, reversed(points)) if row["state"] == "complete"), None)
-    checker = PointChecker(session, store)
-    findings = [*damaged.items(), *((point["id"], entry) for point in points for entry in checker.damage(point["id"]))]
+    checker = PointChecker(store, None if read_last_ms is None else now_ms() - read_last_ms)
+    with session.front_end.progress() as show:
+        findings = [*damaged.items(), *checker.damage([point["id"] for point in points], show)]
     unpruned = store.point_ids()
     by_key: dict[str, BackupFault] = {}
     for point_id, damage in findings:
         if point_id in unpruned:
             fault = by_key.setdefault(damage.key, BackupFault(name=damage.key, problem=damage.problem, points=[]))
-            if point_id not in fault["points"]:
-                fault["points"].append(point_id)
+            fault["points"].append(point_id)
     faults = list(by_key.values())
     if not points or (max_age_ms is not None and (last is None or last["age_ms"] > max_age_ms)):
         problem = f"the last complete point is {duration_text(last['age_ms'])} old" if last else "no complete point"
@@ -89,13 +99,19 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None)
         session.front_end.warn(sentence)
     last_ms = last["time_ms"] if last else None
     view = FAULTS.view(
-        faults, url=store.url, points=len(points), read_bytes=checker.read_bytes, last_complete_ms=last_ms
+        faults,
+        url=store.url,
+        points=len(points),
+        read_bytes=checker.read_bytes,
+        last_complete_ms=last_ms,
+        unread_bytes=checker.unread_bytes,
     )
+    summary = f"verified {counted(len(points), 'point')} with {size_text(checker.read_bytes)} of records"
+    if checker.unread_bytes:
+        summary += f"; {size_text(checker.unread_bytes)} of older records are present, but were not read"
     return view._replace(
         outcome="failed" if faults else "ok",
-        plain=None
-        if faults
-        else f"verified {counted(len(points), 'point')} with {size_text(checker.read_bytes)} of records",
+        plain=None if faults else summary,
         footnotes=[_damage_advice(points, faults)] if by_key else [],
     )
 

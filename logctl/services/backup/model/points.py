@@ -51,7 +51,7 @@ class SavedTopic(TypedDict):
 
 
 class PointIndex(TypedDict):
-    """Everything that a restore of one point needs besides data objects. An index never refers to another index."""
+    """Everything that a restore of one point needs besides data objects. `extent_lists.py` has the stored form."""
 
     id: str
     topics: dict[str, SavedTopic]

@@ -1,8 +1,11 @@
 """Reads and writes the objects of backups, and checks their checksums.
 
-No object is ever replaced, and there is no lock. A run writes data objects, then its index, then its point, all under
-names of its own. A run and a prune stay apart by their order: the prune removes points, reads the remaining points, and
-only then removes data; the run writes its point, and then checks that the points it built on are still there.
+No object is ever replaced, and there is no lock. A run writes data objects, its extent list, its index, and then its
+point, all under names of its own. A run and a prune stay apart by their order: the prune removes points, reads the
+remaining points, and only then removes other objects; the run writes its point, and then checks that the points it
+built on are still there. Of other runs' objects, a new point needs only those that these points need.
+
+Many points share a list, and a list covers many topics. So each list is stored twice.
 """
 
 from __future__ import annotations
@@ -11,23 +14,27 @@ import gzip
 import json
 import re
 import zlib
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
 from logctl.common.errors import OperationFailed, Unsupported
+from logctl.services.backup.model.extent_lists import ExtentList, ListedRange, Place, StoredIndex, split_index
 from logctl.services.backup.model.points import Extent, Point, PointIndex
 from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore, StoredObject
 from logctl.wire.checksum import crc32c
 
 _FORMAT_FIELD: Final = "logctl_backup"
-_FORMAT: Final = 1
+_FORMAT: Final = 2
+_READABLE_FORMATS: Final = (1, _FORMAT)
 _KEY: Final = re.compile(
-    r"(?:points|indexes|data/(?!\.\./)[a-z0-9._-]+)/(\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8})"
+    r"(?:points|indexes|extents/[ab]|data/(?!\.\./)[a-z0-9._-]+)/(\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8})"
     r"(?:\.json\.gz|-\d+\.log)(?:\.[0-9a-f]+\.partial)?"
 )
-DATA_THREADS: Final = 8
+READ_THREADS: Final = 8
 _POINT_THREADS: Final = 32
 _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
@@ -53,12 +60,24 @@ class StoredPoints(NamedTuple):
     damaged: dict[str, BackupDamaged]
 
 
+class StoredList(NamedTuple):
+    """`content` is None if both copies are damaged."""
+
+    id: str
+    content: ExtentList | None
+    damage: list[BackupDamaged]
+
+
 def point_key(point_id: str) -> str:
     return f"points/{point_id}.json.gz"
 
 
 def index_key(point_id: str) -> str:
     return f"indexes/{point_id}.json.gz"
+
+
+def list_keys(list_id: str) -> tuple[str, str]:
+    return f"extents/a/{list_id}.json.gz", f"extents/b/{list_id}.json.gz"
 
 
 def data_key(topic: str, point_id: str, number: int) -> str:
@@ -75,10 +94,13 @@ def run_of(key: str) -> str:
 class BackupStore:
     """The backups in one object store. Methods raise BackupDamaged, and StoreFault if the store itself fails."""
 
-    def __init__(self, objects: ObjectStore, in_parallel: ParallelMap) -> None:
+    def __init__(self, objects: ObjectStore, in_parallel: ParallelMap, *, checks_copies: bool = False) -> None:
+        """`checks_copies`: read the second copy of a list even if the first copy is sound."""
+        self._checks_copies = checks_copies
         self.objects, self.in_parallel = objects, in_parallel
         self.url = objects.url
         self.index = lru_cache(2)(self._index)
+        self._lists: dict[str, StoredList] = {}
 
     def listing(self, *folders: str) -> list[StoredObject]:
         return [entry for folder in folders for entry in self.objects.objects(folder) if run_of(entry.key)]
@@ -106,20 +128,55 @@ class BackupStore:
             for point_id in sorted(self.point_ids("indexes") - self.point_ids())
         ]
 
+    def stored_indexes(self, point_ids: Iterable[str]) -> Iterator[tuple[str, StoredIndex | BackupDamaged]]:
+        """Yield each point's id and index. Only one index is unpacked at a time, because format 1 has large indexes."""
+
+        def fetch(point_id: str) -> tuple[str, bytes | memoryview | BackupDamaged]:
+            try:
+                return point_id, self._get(index_key(point_id))
+            except BackupDamaged as damage:
+                return point_id, damage
+
+        for point_id, data in self.in_parallel(fetch, point_ids, READ_THREADS):
+            try:
+                index = data if isinstance(data, BackupDamaged) else StoredIndex.of(_parsed(index_key(point_id), data))
+            except BackupDamaged as damage:
+                index = damage
+            yield point_id, index
+
+    def read_lists(self, list_ids: Iterable[str]) -> Iterator[StoredList]:
+        """Yield the lists, oldest first."""
+
+        def read(list_id: str) -> StoredList:
+            content, damage = None, []
+            for key in list_keys(list_id):
+                if content is None or self._checks_copies:
+                    try:
+                        document = self._document(key)
+                        content = content or ExtentList.of(document)
+                    except BackupDamaged as error:
+                        damage.append(error)
+            if content is not None:
+                damage = [BackupDamaged(error.key, f"{error.problem}, but its other copy is sound") for error in damage]
+            return StoredList(list_id, content, damage)
+
+        return self.in_parallel(read, sorted(list_ids), READ_THREADS)
+
+    def damaged_lists(self) -> list[BackupDamaged]:
+        """Return the damaged copies that `index` has found."""
+        return [damage for stored in self._lists.values() for damage in stored.damage]
+
     def read(self, extent: Extent) -> bytes | memoryview:
         data = self._get(extent["object"], extent["position"], extent["size_bytes"])
-        if len(data) < extent["size_bytes"]:
-            raise BackupDamaged(extent["object"], "is too short")
-        if crc32c(data) != extent["crc32c"]:
-            raise BackupDamaged(extent["object"], "has a wrong checksum")
+        if damage := _damage_in(data, extent):
+            raise damage
         return data
 
-    def damage_of(self, extent: Extent) -> BackupDamaged | None:
-        try:
-            self.read(extent)
-        except BackupDamaged as damage:
-            return damage
-        return None
+    def check(self, extents: Iterable[Extent]) -> Iterator[tuple[Extent, BackupDamaged | None]]:
+        """Read the extents, and yield each with its damage. Consecutive extents of an object take one request."""
+        objects = (list(group) for _, group in groupby(extents, itemgetter("object")))
+        for results in self.in_parallel(self._check_object, objects, READ_THREADS):
+            yield from results
 
     def absent(self, extents: Iterable[Extent]) -> dict[str, BackupDamaged]:
         """Return the objects of these extents that a listing shows to be missing or too short, by key."""
@@ -132,23 +189,56 @@ class BackupStore:
             if sizes.get(key, 0) < end
         }
 
-    def commit(self, point: Point, index: PointIndex, built_on: Collection[str]) -> None:
-        """Make a point visible. `built_on`: the points from which the index has taken extents."""
-        keys = point_key(point["id"]), index_key(point["id"])
-        if self.point_ids().issuperset(built_on):
-            self._put(keys[1], index)
-            self._put(keys[0], point)
-            if self.point_ids().issuperset(built_on):
+    def commit(self, point: Point, index: PointIndex, built_on: Mapping[str, str]) -> None:
+        """Make a point visible. `built_on`: by topic, the point from which the index has taken extents."""
+        point_id = point["id"]
+        if self.point_ids().issuperset(built_on.values()):
+            unsaved_topics = set(point["cluster_topics"]) - index["topics"].keys()
+            stored_index, own_list = split_index(index, self._sound_ranges(built_on), self._list, unsaved_topics)
+            list_document = {"id": point_id, **own_list.document()}
+            for key in list_keys(point_id) if own_list.extents else ():
+                self._put(key, list_document)
+            self._put(index_key(point_id), stored_index)
+            self._put(point_key(point_id), point)
+            if self.point_ids().issuperset(built_on.values()):
                 return
-            self.objects.delete(keys)
+            self.objects.delete([point_key(point_id), index_key(point_id), *list_keys(point_id)])
         raise OperationFailed("the point that this backup continues was pruned meanwhile", "repeat the command")
 
+    def _sound_ranges(self, built_on: Mapping[str, str]) -> dict[Place, ListedRange]:
+        """Return the topics' ranges in their points, except for those with a damaged copy of a list."""
+        sound = {stored.id for stored in self._lists.values() if not stored.damage}
+        return {
+            place: listed
+            for point_id, index in self.stored_indexes(set(built_on.values()))
+            if isinstance(index, StoredIndex)
+            for place, listed in index.ranges.items()
+            if built_on.get(place[0]) == point_id and sound.issuperset(listed.list_ids)
+        }
+
     def _index(self, point_id: str) -> PointIndex:
-        index: PointIndex = self._document(index_key(point_id))
-        return index
+        index = StoredIndex.of(self._document(index_key(point_id)))
+        unread = set(index.list_ids) - self._lists.keys()
+        self._lists |= {stored.id: stored for stored in self.read_lists(unread)}
+        return index.joined({list_id: self._list(list_id) for list_id in index.list_ids}.__getitem__)
+
+    def _list(self, list_id: str) -> ExtentList:
+        _, content, damage = self._lists[list_id]
+        if content is None:
+            raise damage[0]
+        return content
+
+    def _check_object(self, extents: list[Extent]) -> list[tuple[Extent, BackupDamaged | None]]:
+        start = min(extent["position"] for extent in extents)
+        end = max(extent["position"] + extent["size_bytes"] for extent in extents)
+        try:
+            data = memoryview(self._get(extents[0]["object"], start, end - start))
+        except BackupDamaged as damage:
+            return [(extent, damage) for extent in extents]
+        return [(extent, _damage_in(data[extent["position"] - start :], extent)) for extent in extents]
 
     def _put(self, key: str, document: Mapping[str, object]) -> None:
-        data = gzip.compress(json.dumps({_FORMAT_FIELD: _FORMAT, **document}).encode(), 6)
+        data = gzip.compress(json.dumps({**document, _FORMAT_FIELD: _FORMAT}).encode(), 6)
         self.objects.put(key, [data], len(data))
 
     def _get(self, key: str, position: int = 0, length: int | None = None) -> bytes | memoryview:
@@ -159,15 +249,27 @@ class BackupStore:
         raise BackupDamaged(key, "is missing")
 
     def _document(self, key: str) -> Any:
-        data = self._get(key)
-        try:
-            document = json.loads(gzip.decompress(data))
-            version = document[_FORMAT_FIELD]
-        except (OSError, EOFError, zlib.error, ValueError, KeyError, TypeError):
-            raise BackupDamaged(key, "is damaged") from None
-        if version != _FORMAT:
-            message = f"the backup's object {key} has format version {version}, and this logctl reads version {_FORMAT}"
-            raise Unsupported(message, "use the release of logctl that wrote the backup, or a later release")
-        if document.get("id") != run_of(key):
-            raise BackupDamaged(key, "belongs to another point")
-        return document
+        return _parsed(key, self._get(key))
+
+
+def _parsed(key: str, data: bytes | memoryview) -> Any:
+    try:
+        document = json.loads(gzip.decompress(data))
+        version = document[_FORMAT_FIELD]
+    except (OSError, EOFError, zlib.error, ValueError, KeyError, TypeError):
+        raise BackupDamaged(key, "is damaged") from None
+    if version not in _READABLE_FORMATS:
+        message = f"the backup's object {key} has format version {version}, and this logctl reads up to {_FORMAT}"
+        raise Unsupported(message, "use the release of logctl that wrote the backup, or a later release")
+    if document.get("id") != run_of(key):
+        raise BackupDamaged(key, "belongs to another point")
+    return document
+
+
+def _damage_in(data: bytes | memoryview, extent: Extent) -> BackupDamaged | None:
+    """Check the bytes that begin at an extent's position."""
+    if len(data) < extent["size_bytes"]:
+        return BackupDamaged(extent["object"], "is too short")
+    if crc32c(data[: extent["size_bytes"]]) != extent["crc32c"]:
+        return BackupDamaged(extent["object"], "has a wrong checksum")
+    return None
