@@ -67,7 +67,7 @@ def test_a_cluster_comes_back_from_a_bucket(tmp_path_factory, monkeypatch):
             commit(source.address, "readers", "plain", 30)
             logctl(source, "backup", "create", *store)
             wanted = contents(source)
-        logctl(source, "backup", "prune", *store, "--older-than", "1ms", "-y")
+        assert "noncurrent versions" in logctl(source, "backup", "prune", *store, "--older-than", "1ms", "-y")
         logctl(source, "backup", "verify", *store)
         for engine in ENGINES:
             with started(engine, folder(engine)) as target:

@@ -130,6 +130,17 @@ def remove_points(store: BackupStore, removed: set[str]) -> int:
     return sum(entry.size_bytes for entry in unneeded)
 
 
+def _removal_sentence(url: str, points: int, size_bytes: int) -> str:
+    """Describe a finished prune. Whether a bucket keeps deleted objects is unknown."""
+    removed, size = f"removed {counted(points, 'point')}", size_text(size_bytes)
+    if url.startswith("file:"):
+        return f"{removed} and {size} from {url}"
+    return (
+        f"{removed} from {url}; the deleted objects have {size}, which a bucket with versioning or Object Lock keeps "
+        "until a lifecycle rule expires its noncurrent versions"
+    )
+
+
 def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Report no state: only the step has the credentials of the store."""
     return ObservedStates({}, {})
@@ -144,7 +155,7 @@ def prune(session: Session, arguments: PruneArguments, dry: bool) -> Outcomes:
         raise StalePlan("other points have been removed since the preview", "repeat the command")
     size_bytes = remove_points(store, removed)
     session.deadline.renew()
-    sentence = f"removed {counted(len(removed), 'point')} and {size_text(size_bytes)} from {store.url}"
+    sentence = _removal_sentence(store.url, len(removed), size_bytes)
     return explained(_RESOURCE, sentence, {"removed_points": len(removed), "removed_bytes": size_bytes})
 
 
