@@ -69,7 +69,7 @@ class StoredIndex(NamedTuple):
     def of(cls, document: Any) -> StoredIndex:
         list_ids, ranges = document.pop("lists", []), {}
         for name, topic in document["topics"].items():
-            of_topic = [list_ids[position] for position in topic.pop("lists", ())]
+            of_topic = [list_ids[position] for position in topic.pop("lists")] if "lists" in topic else list_ids
             for number, partition in enumerate(topic["partitions"]):
                 partition.setdefault("extents", [])
                 if count := partition.pop("list_count", 0):
@@ -158,5 +158,7 @@ def _index_document(index: PointIndex, used: Mapping[Place, list[str]]) -> dict[
             if list_ids := used.get((name, number)):
                 partitions[-1] |= {"list_count": len(list_ids), "start_offset": partition["extents"][0]["first_offset"]}
                 of_topic = max(of_topic, list_ids, key=len)
-        topics[name] = {**topic, "partitions": partitions, "lists": [positions[list_id] for list_id in of_topic]}
+        topics[name] = {**topic, "partitions": partitions}
+        if of_topic != list(positions):
+            topics[name]["lists"] = [positions[list_id] for list_id in of_topic]
     return {**index, "topics": topics, "lists": list(positions)}

@@ -65,7 +65,8 @@ class Model:
                 logs[number] = range(start, end)
 
     def create(self, names=TOPICS, refetches=0.03):
-        store, point_id, topics = self.open(), new_point_id(next(self._times)), {}
+        store, topics = self.open(), {}
+        point_id = new_point_id(next(self._times))[:-8] + self.random.randbytes(4).hex()
         built_on = {name: point["id"] for point in store.points().points for name in point["topics"] if name in names}
         for name in names:
             earlier = store.index(built_on[name])["topics"][name]["partitions"] if name in built_on else []
