@@ -9,6 +9,7 @@ from typing import NamedTuple, TypedDict
 from logctl.services.backup.model.points import (
     Point,
     PointIndex,
+    SavedGroup,
     SavedTopic,
     extents_from,
     extents_of,
@@ -91,9 +92,20 @@ def select_topic(source: TopicSource, index_of: Callable[[str], PointIndex]) -> 
             f"topic {name} is compacted, so a key that changed both before and after --until may get an older value; "
             f"--point {source['base']} without --until gives the state at that point"
         )
-    joined: SavedTopic = {**base, "partitions": partitions, "groups": following["groups"] | base["groups"]}
+    joined: SavedTopic = {**base, "partitions": partitions, "groups": _joined_groups(base, following)}
     cut_from = {number: partition["end_offset"] for number, partition in enumerate(base["partitions"])}
     return SelectedTopic(joined, until_ms, cut_from, warnings)
+
+
+def _joined_groups(base: SavedTopic, following: SavedTopic) -> dict[str, SavedGroup]:
+    """Return the groups of both points. A group of the earlier point starts at the beginning of each partition that
+    was added, or that the group first read, after that point."""
+    groups, added = dict(following["groups"]), range(len(base["partitions"]), len(following["partitions"]))
+    for name, group in base["groups"].items():
+        later = {number for number, _, _ in groups.get(name, group)["offsets"]}.union(added)
+        unread = sorted(later - {number for number, _, _ in group["offsets"]})
+        groups[name] = {**group, "offsets": [*group["offsets"], *((number, 0, "") for number in unread)]}
+    return groups
 
 
 def existing_topics(points: Sequence[Point]) -> set[str]:
