@@ -102,7 +102,7 @@ def create(
     actions="backup-topic.restore schema-import.run acl.grant quota.change",
     risk=Risk.DISRUPTIVE,
     example={"store": "/mnt/backup", "topics": ["orders"], "until": "2h ago", "name": "orders-restored"},
-    restricted_by=("topics", "until", "point"),
+    restricted_by=("topics", "until", "point", "end_offset"),
 )
 def restore(
     *,
@@ -113,6 +113,13 @@ def restore(
         str | None, Argument("Restore the state at this time, such as 2026-01-31T12:00:00Z or '2h ago'.", "TIME")
     ] = None,
     point: Annotated[str | None, Argument("Ignore the points after this point, and other clusters.", "ID")] = None,
+    end_offset: Annotated[
+        Mapping[str, str] | None,
+        Argument(
+            "End a partition of the one selected topic before this saved offset, in place of --until.",
+            "PARTITION=OFFSET",
+        ),
+    ] = None,
     name: Annotated[str | None, Argument("A new name for the one selected topic.", "NAME", "--as")] = None,
     replication_factor: Annotated[
         int | None, Argument("Replicas per partition. Default: as saved, at most the number of brokers.")
@@ -147,7 +154,7 @@ def restore(
     configs = {**(config or {}), **plain_settings(given)}
     options = TopicOptions(name, replication_factor, configs, not no_groups, skip_damaged)
     return RestoreRequest(
-        StoreOptions(store, store_config), topics, until, point, options, not no_schemas, acls, quotas
+        StoreOptions(store, store_config), topics, until, point, options, not no_schemas, acls, quotas, end_offset or {}
     )
 
 

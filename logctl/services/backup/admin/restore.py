@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import Final, NamedTuple
 
@@ -40,12 +40,17 @@ class RestoreRequest(NamedTuple):
     schemas: bool
     acls: bool
     quotas: bool
+    end_offsets: Mapping[str, str]
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
         name = self.options.name
         CreateTopic("restored" if name is None else name, None, self.options.replication_factor).check()
         self._until_ms()
+        for number, end in self.end_offsets.items():
+            if not (number.isdecimal() and end.isdecimal()):
+                message = f"--end-offset {number}={end} is not a partition's number and an offset"
+                raise UsageError(message, "write, for example, --end-offset 0=1500")
 
     def interrupted(self, session: Session) -> JournalledPlan | None:
         """Return the unfinished plan of the same command. A new plan could choose a newer point, or a later time."""
@@ -65,6 +70,8 @@ class RestoreRequest(NamedTuple):
         points = self._points(store, warnings)
         names = self._names(points, until_ms, warnings)
         sources = [source_of(points, name, until_ms, store.index, self.point) for name in names]
+        if self.end_offsets:
+            sources[0]["end_offsets"] = {number: int(end) for number, end in self.end_offsets.items()}
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
         plans = []
@@ -98,7 +105,10 @@ class RestoreRequest(NamedTuple):
 
     def _digest(self, session: Session) -> str:
         cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
-        return sha256(repr((cluster_id, self.store.locate(session), self[1:])).encode()).hexdigest()[:16]
+        # Options that are not given must not change the digest, which the journals of earlier releases have.
+        added = self._fields.index("end_offsets")
+        arguments = (*self[1:added], *filter(None, self[added:]))
+        return sha256(repr((cluster_id, self.store.locate(session), arguments)).encode()).hexdigest()[:16]
 
     def _points(self, store: BackupStore, warnings: list[str]) -> list[Point]:
         """Return the points of one cluster that the restore may use, oldest first."""
@@ -131,8 +141,9 @@ class RestoreRequest(NamedTuple):
         names = sorted(matching(saved, self.topics) if self.topics else saved & existing)
         if not names:
             raise NotFound("the point has no topic to restore", f"add --topic, --until or --point; {_LIST_HINT}")
-        if self.options.name is not None and len(names) > 1:
-            raise UsageError(f"--as needs one topic, but {len(names)} are selected", "name the topic with --topic")
+        if (self.options.name is not None or self.end_offsets) and len(names) > 1:
+            option = "--end-offset" if self.end_offsets else "--as"
+            raise UsageError(f"{option} needs one topic, but {len(names)} are selected", "name the topic with --topic")
         return names
 
     def _schemas(self, session: Session, store: BackupStore, points: Sequence[Point], last_used: str) -> Plan:

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import time_text
 from logctl.admin.restoring.batches import PlainBatch
+from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.admin.restore_run import refuse_damage
-from logctl.services.backup.model.points import SavedPartition, extents_from, extents_of, point_time_ms
+from logctl.services.backup.admin.saved_records import saved_batches
+from logctl.services.backup.model.points import Extent, SavedPartition, extents_from, extents_of, point_time_ms
 from logctl.services.backup.model.selection import SelectedTopic, TopicSource
 from logctl.services.backup.model.store import BackupStore
 
@@ -26,7 +28,9 @@ def until_warnings(store: BackupStore, source: TopicSource, topic: SelectedTopic
         return
     name, base = source["topic"], source["base"]
     with suppress(OperationFailed):  # the restore itself reports a damaged object
-        if any(extents_of([topic.saved])) and not any(_batches(store, topic)):
+        if sentence := _cut_warning(store, name, topic, topic.until_ms):
+            yield sentence
+        elif any(extents_of([topic.saved])) and not any(_batches(store, topic)):
             yield f"the saved records of topic {name} begin later than --until, so the restored topic is empty"
         if base and (time_ms := _added_time_before(store, topic, point_time_ms(base) - _USUAL_DELAY_MS)) is not None:
             yield (
@@ -34,6 +38,50 @@ def until_warnings(store: BackupStore, source: TopicSource, topic: SelectedTopic
                 f"{time_text(time_ms)}, so the restore may include records that were written after --until; "
                 f"--point {base} without --until leaves them out"
             )
+
+
+class _BehindCut(NamedTuple):
+    """The records from a partition's cut to `end_offset`, which follows the last record that is early enough."""
+
+    early: int = 0
+    late: int = 0
+    end_offset: int = 0
+
+
+def _cut_warning(store: BackupStore, name: str, topic: SelectedTopic, until_ms: int) -> str:
+    """Return the warning about records that are early enough but follow a later record, or ''."""
+    cuts = {}
+    for number, partition in enumerate(topic.saved["partitions"]):
+        behind = _behind_cut(store, extents_from(partition["extents"], topic.cut_from.get(number, 0)), until_ms)
+        if behind.early:
+            cuts[number] = behind
+    if not cuts:
+        return ""
+    early, late = sum(cut.early for cut in cuts.values()), sum(cut.late for cut in cuts.values())
+    options = " ".join(f"--end-offset {number}={cut.end_offset}" for number, cut in cuts.items())
+    return (
+        f"the restore of topic {name} leaves out at least {counted(early, 'record')} dated before --until, because "
+        f"a partition ends at its first later timestamp; to get those too, with {counted(late, 'later record')} among "
+        f"them, restore with this --until and --topic {name} {options}"
+    )
+
+
+def _behind_cut(store: BackupStore, extents: list[Extent], until_ms: int) -> _BehindCut:
+    """Count the records behind the cut. In a long run of late batches, only each batch's first record is checked."""
+    behind, late, late_batches = _BehindCut(), 0, 0
+    for batch in saved_batches(store, extents):
+        if not late and 0 <= batch.header.max_timestamp <= until_ms:
+            continue
+        if late_batches >= _DECODED_BATCHES and batch.header.base_timestamp > until_ms:
+            late += batch.header.count
+            continue
+        for record in batch.records():
+            if record.timestamp > until_ms:
+                late += 1
+            elif late:
+                behind, late_batches = _BehindCut(behind.early + 1, late, record.offset + 1), 0
+        late_batches += bool(late)
+    return behind
 
 
 def _added_time_before(store: BackupStore, topic: SelectedTopic, limit_ms: int) -> int | None:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from typing import NamedTuple, TypedDict
+from typing import NamedTuple, NotRequired, TypedDict
 
+from logctl.common.errors import UsageError
 from logctl.services.backup.model.points import (
+    Extent,
     Point,
     PointIndex,
     SavedGroup,
@@ -20,12 +22,14 @@ from logctl.services.backup.model.points import (
 
 class TopicSource(TypedDict):
     """A restore takes all records of the point `base`. It adds those of the point `following`, up to the first record
-    of each partition that is later than `until_ms`. Either id may be ''."""
+    of each partition that is later than `until_ms`. Either id may be ''. `end_offsets`: by partition number, the
+    offset before which the partition ends, whatever its timestamps are."""
 
     topic: str
     base: str
     following: str
     until_ms: int | None
+    end_offsets: NotRequired[dict[str, int]]
 
 
 class SelectedTopic(NamedTuple):
@@ -74,6 +78,32 @@ def source_of(
 
 
 def select_topic(source: TopicSource, index_of: Callable[[str], PointIndex]) -> SelectedTopic:
+    """Return what a source selects. Raises UsageError for an end offset that the points do not have."""
+    topic = _joined_points(source, index_of)
+    partitions, point_id = list(topic.saved["partitions"]), source["following"] or source["base"]
+    ends = {int(number): end for number, end in source.get("end_offsets", {}).items()}
+    for number, end in ends.items():
+        problem = f"--end-offset {number}={end}: in point {point_id}, topic {source['topic']}"
+        if number >= len(partitions):
+            raise UsageError(f"{problem} has no partition {number}", f"name a partition below {len(partitions)}")
+        if end > (saved_end := partitions[number]["end_offset"]):
+            hint = "give a lower offset, or choose another point with --until or --point"
+            raise UsageError(f"{problem} ends at offset {saved_end} in partition {number}", hint)
+        partitions[number] = {**partitions[number], "extents": _extents_before(partitions[number]["extents"], end)}
+    return topic._replace(saved={**topic.saved, "partitions": partitions}, cut_from=topic.cut_from | ends)
+
+
+def _extents_before(extents: Sequence[Extent], offset: int) -> list[Extent]:
+    return [
+        extent
+        if extent["end_offset"] <= offset
+        else {**extent, "end_offset": offset, "records": min(extent["records"], offset - extent["first_offset"])}
+        for extent in extents
+        if extent["first_offset"] < offset
+    ]
+
+
+def _joined_points(source: TopicSource, index_of: Callable[[str], PointIndex]) -> SelectedTopic:
     """Join the points of a source. The earlier point has precedence, because the later one may show the accident."""
     name, until_ms = source["topic"], source["until_ms"]
     base = index_of(source["base"] or source["following"])["topics"][name]
