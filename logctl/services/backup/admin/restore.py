@@ -22,10 +22,11 @@ from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import matching, require_matches
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
-from logctl.services.backup.admin.restore_run import RESTORE
+from logctl.services.backup.admin.restore_run import RESTORE, existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
+from logctl.services.backup.admin.successors import namesake_warnings, preferred_source
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
-from logctl.services.backup.model.selection import TopicSource, around, existing_topics, source_of
+from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
 
 _LIST_HINT: Final = "`logctl backup list -o wide` shows the points and their topics"
@@ -69,9 +70,7 @@ class RestoreRequest(NamedTuple):
         warnings = store.lost_point_warnings()
         points = self._points(store, warnings)
         names = self._names(points, until_ms, warnings)
-        sources = [source_of(points, name, until_ms, store.index, self.point) for name in names]
-        if self.end_offsets:
-            sources[0]["end_offsets"] = {number: int(end) for number, end in self.end_offsets.items()}
+        sources = [self._chosen_source(session, store, points, name, until_ms) for name in names]
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
         plans = []
@@ -81,7 +80,7 @@ class RestoreRequest(NamedTuple):
                 warnings.append(f"topic {name} is restored only with --topic {name}: {planner.saved['service']}")
             else:
                 plans.append(planner.plan(location, digest))
-                warnings += _source_warnings(points, source)
+                warnings += [*_source_warnings(points, source), *namesake_warnings(store, points, source)]
         title = plans[0].title if len(plans) == 1 else f"restore {counted(len(plans), 'topic')}"
         schemas = self._schemas(session, store, points, max(entry["following"] or entry["base"] for entry in sources))
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
@@ -146,6 +145,17 @@ class RestoreRequest(NamedTuple):
             raise UsageError(f"{option} needs one topic, but {len(names)} are selected", "name the topic with --topic")
         return names
 
+    def _chosen_source(
+        self, session: Session, store: BackupStore, points: Sequence[Point], name: str, until_ms: int | None
+    ) -> TopicSource:
+        source = source_of(points, name, until_ms, store.index, self.point)
+        if source["base"] != self.point and len(namesakes(points, name)) > 1:
+            target = existing_topic(session, self.options.name or name)
+            source = preferred_source(store, points, source, target.id_text if target else None)
+        if self.end_offsets:
+            source["end_offsets"] = {number: int(end) for number, end in self.end_offsets.items()}
+        return source
+
     def _schemas(self, session: Session, store: BackupStore, points: Sequence[Point], last_used: str) -> Plan:
         """Plan the import of the first schemas that were saved with or after the records, or else of the last ones."""
         before, after = around([point for point in points if "schemas" in point["parts"]], point_time_ms(last_used) - 1)
@@ -193,8 +203,3 @@ def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[s
         yield f"records after point {source['base']} are in no backup of its topics, so the restore ends there"
     if not source["base"]:
         yield f"point {source['following']} is later than --until, and lacks what was compacted or deleted in between"
-    last_points = {point["topics"][name]: point for point in points if name in point["topics"]}
-    for topic_id, point in last_points.items():
-        if topic_id != used[0]["topics"][name]:
-            other = "an unfinished restore of topic" if name in point["unfinished"] else "another topic that was named"
-            yield f"the store also has {other} {name}; restore that topic with --point {point['id']}"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple, NotRequired, TypedDict
 
 from logctl.common.errors import UsageError
@@ -175,3 +175,25 @@ def indispensable(points: Sequence[Point]) -> set[str]:
             roles.append("complete")
         newest.update({(point["cluster_id"], role): point["id"] for role in (*roles, *point["parts"])})
     return set(newest.values())
+
+
+def namesakes(points: Sequence[Point], name: str) -> list[Point]:
+    """Return the last point of each topic that had this name, newest first, without unfinished restores."""
+    whole = (point for point in points if name in point["topics"] and name not in point["unfinished"])
+    return sorted({point["topics"][name]: point for point in whole}.values(), key=lambda point: point["id"])[::-1]
+
+
+def used_namesakes(points: Sequence[Point], name: str, index_of: Callable[[str], PointIndex]) -> Iterator[Point]:
+    """Yield those of `namesakes` whose topic has ever had a record."""
+    for point in namesakes(points, name):
+        if any(partition["end_offset"] for partition in index_of(point["id"])["topics"][name]["partitions"]):
+            yield point
+
+
+def before_empty_successors(points: Sequence[Point], index_of: Callable[[str], PointIndex]) -> Iterator[str]:
+    """Yield the points that a restore takes for existing topics that were created again, which no age removes."""
+    for cluster_id in {point["cluster_id"] for point in points}:
+        own = [point for point in points if point["cluster_id"] == cluster_id]
+        for name in existing_topics(own):
+            if len(namesakes(own, name)) > 1 and (used := next(used_namesakes(own, name, index_of), None)):
+                yield used["id"]
