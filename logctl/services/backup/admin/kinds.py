@@ -4,8 +4,9 @@ from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.services.backup.admin.deletions import with_restores
+from logctl.services.backup.admin.refusals import refused_topics
 from logctl.services.backup.admin.restore_run import restore, ruled_steps
 
 BACKUP_TOPIC_KIND: Final = ResourceKind(
-    "backup-topic", actions=(restore,), check_new_plan=with_restores, ruled_steps=ruled_steps
+    "backup-topic", actions=(restore,), check_new_plan=with_restores, check_aim=refused_topics, ruled_steps=ruled_steps
 )

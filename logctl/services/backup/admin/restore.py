@@ -18,16 +18,18 @@ from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted, listed
 from logctl.client.positions import parse_time_ms
-from logctl.common.errors import NotFound, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import matching, require_matches
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
+from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
 from logctl.services.backup.admin.restore_run import RESTORE, existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 from logctl.services.backup.admin.successors import namesake_warnings, preferred_source
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
 from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
+from logctl.tier.store import ObjectDamaged, StoreFault
 
 _LIST_HINT: Final = "`logctl backup list -o wide` shows the points and their topics"
 
@@ -65,23 +67,19 @@ class RestoreRequest(NamedTuple):
         return None
 
     def resolve(self, session: Session) -> Operation:
-        location, until_ms, digest = self.store.locate(session), self._until_ms(), self._digest(session)
-        store = open_backups(location, session)
+        store, until_ms = open_backups(self.store.locate(session), session), self._until_ms()
         warnings = store.lost_point_warnings()
         points = self._points(store, warnings)
         names = self._names(points, until_ms, warnings)
         sources = [self._chosen_source(session, store, points, name, until_ms) for name in names]
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
-        plans = []
-        for source in sorted(sources, key=lambda source: source["base"]):
-            planner, name = TopicPlanner(session, store, source, self.options), source["topic"]
-            if planner.saved["service"] and name not in self.topics:
-                warnings.append(f"topic {name} is restored only with --topic {name}: {planner.saved['service']}")
-            else:
-                plans.append(planner.plan(location, digest))
-                warnings += [*_source_warnings(points, source), *namesake_warnings(store, points, source)]
-        title = plans[0].title if len(plans) == 1 else f"restore {counted(len(plans), 'topic')}"
+        planned, refused = self._topic_plans(session, store, sources, warnings)
+        plans, accepted = list(planned.values()), [source for source in sources if source["topic"] in planned]
+        for source in accepted:
+            warnings += [*_source_warnings(points, source), *namesake_warnings(store, points, source)]
+        count = len(plans) + len(refused)
+        title = plans[0].title if count == 1 else f"restore {counted(count, 'topic')}"
         schemas = self._schemas(session, store, points, max(entry["following"] or entry["base"] for entry in sources))
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
         needed = tuple(change.resource for change in schemas.changes[:1])
@@ -95,9 +93,33 @@ class RestoreRequest(NamedTuple):
             session.deadline.renew()
             warnings += reader_warnings(session, names[0], new_name, restored)
         ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
-        operations = (*ready, *access)
+        combined = CombinedOperation(title, (*ready, *access))
         session.deadline.renew()
-        return CombinedOperation(title, operations)
+        return PartialRestore(combined, refused) if refused else combined
+
+    def _topic_plans(
+        self, session: Session, store: BackupStore, sources: Sequence[TopicSource], warnings: list[str]
+    ) -> tuple[dict[str, Plan], dict[str, LogctlError]]:
+        """Return the plans and the refusals, by saved topic. Raises the first refusal if no topic is left to write."""
+        location, digest, plans = self.store.locate(session), self._digest(session), {}
+        refused: dict[str, LogctlError] = {}
+        for source in sorted(sources, key=lambda source: source["base"]):
+            name = source["topic"]
+            try:
+                planner = TopicPlanner(session, store, source, self.options)
+                if planner.saved["service"] and name not in self.topics:
+                    warnings.append(f"topic {name} is restored only with --topic {name}: {planner.saved['service']}")
+                else:
+                    plans[name] = planner.plan(location, digest)
+            except (Declined, OperationFailed, AccessDenied) as error:
+                if isinstance(error, StoreFault) and not isinstance(error, ObjectDamaged):
+                    raise
+                refused[name] = error
+        if refused and not any(plan.steps for plan in plans.values()):
+            for sentence in refusal_sentences(refused)[1:]:
+                session.front_end.warn(sentence)
+            raise next(iter(refused.values()))
+        return plans, refused
 
     def _until_ms(self) -> int | None:
         return None if self.until is None else parse_time_ms(self.until, expects_past=True)
