@@ -34,6 +34,9 @@ _StoreSettings = Annotated[
 _Topics = Annotated[
     tuple[str, ...], Argument("A topic name or shell pattern. Default: all topics.", "PATTERN", "--topic")
 ]
+_Exclude = Annotated[
+    tuple[str, ...], Argument("Leave out the topics that match this name or shell pattern.", "PATTERN")
+]
 _NoSchemas = Annotated[bool, Argument("Leave out the schemas of the schema registry.")]
 
 
@@ -84,6 +87,7 @@ def create(
     store: _Store = None,
     store_config: _StoreSettings = None,
     topics: _Topics = (),
+    exclude: _Exclude = (),
     full: Annotated[bool, Argument("Fetch all records again, and share no object with earlier points.")] = False,
     no_schemas: _NoSchemas = False,
 ) -> Unresolved:
@@ -95,7 +99,7 @@ def create(
     from logctl.services.backup.admin.create import CreateRequest
     from logctl.services.backup.admin.location import StoreOptions
 
-    return CreateRequest(StoreOptions(store, store_config), topics, full, not no_schemas)
+    return CreateRequest(StoreOptions(store, store_config), topics, full, not no_schemas, exclude)
 
 
 @change(
@@ -109,6 +113,7 @@ def restore(
     store: _Store = None,
     store_config: _StoreSettings = None,
     topics: _Topics = (),
+    exclude: _Exclude = (),
     until: Annotated[
         str | None, Argument("Restore the state at this time, such as 2026-01-31T12:00:00Z or '2h ago'.", "TIME")
     ] = None,
@@ -154,7 +159,16 @@ def restore(
     configs = {**(config or {}), **plain_settings(given)}
     options = TopicOptions(name, replication_factor, configs, not no_groups, skip_damaged)
     return RestoreRequest(
-        StoreOptions(store, store_config), topics, until, point, options, not no_schemas, acls, quotas, end_offset or {}
+        StoreOptions(store, store_config),
+        topics,
+        until,
+        point,
+        options,
+        not no_schemas,
+        acls,
+        quotas,
+        end_offset or {},
+        exclude,
     )
 
 

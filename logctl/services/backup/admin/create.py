@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import suppress
 from operator import itemgetter
-from typing import Final, NamedTuple, TypedDict
+from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
@@ -24,7 +24,7 @@ from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
 from logctl.client.names import is_internal, no_match
 from logctl.client.positions import Range, TopicPartition
-from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
 from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
@@ -54,6 +54,7 @@ class CreateArguments(TypedDict):
     topics: list[str]  # names or patterns; empty for all topics
     full: bool
     schemas: bool
+    exclude: NotRequired[list[str]]
 
 
 class CreateRequest(NamedTuple):
@@ -61,6 +62,7 @@ class CreateRequest(NamedTuple):
     topics: Sequence[str]
     full: bool
     schemas: bool
+    exclude: Sequence[str]
 
     def check(self) -> None: ...
 
@@ -74,7 +76,14 @@ class CreateRequest(NamedTuple):
         chosen = sorted(matching(names, self.topics or ["*"]))
         if self.topics and not chosen:
             raise no_match(findings)
-        arguments = CreateArguments(store=location, topics=list(self.topics), full=self.full, schemas=self.schemas)
+        findings += checked_patterns(self.exclude, names, "topic", "--exclude")
+        excluded = matching(chosen, self.exclude)
+        chosen = sorted(set(chosen).difference(excluded))
+        if excluded and not chosen:
+            raise NotFound("--exclude leaves no topic to save", "`logctl topic list` shows the topics")
+        arguments = CreateArguments(
+            store=location, topics=list(self.topics), full=self.full, schemas=self.schemas, exclude=list(self.exclude)
+        )
         sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
         step = Step(create.name, f"{sentence}: {listed(chosen, 10)}" if chosen else sentence, arguments)
         changes, warnings = (Change(_RESOURCE, None, {BY_STEP: True}),), tuple(entry.sentence for entry in findings)
@@ -92,7 +101,7 @@ class PointRun:
         self._store = open_backups(arguments["store"], session, checks_copies=True)
         self._earlier: dict[str, tuple[str, SavedTopic]] = {}
         """By name, the topic's last point and the topic in that point."""
-        self.source = BackupSource(session, arguments["topics"])
+        self.source = BackupSource(session, arguments["topics"], arguments.get("exclude", ()))
         self.ranges: dict[TopicPartition, Range] = {}
 
     def events(self) -> Generator[Event, None, Point]:
@@ -121,6 +130,7 @@ class PointRun:
             parts=sorted(index.keys() - {"id", "topics"}),
             deletion=self._deletion,
             unfinished=source.unfinished,
+            excluded=source.excluded,
             records=sum(extent["records"] for extent in extents),
             size_bytes=total_bytes(extents),
             added_bytes=copy.added_bytes,

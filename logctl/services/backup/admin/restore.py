@@ -19,7 +19,7 @@ from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted, listed
 from logctl.client.positions import parse_time_ms
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
-from logctl.common.patterns import matching, require_matches
+from logctl.common.patterns import checked_patterns, matching, require_matches
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
@@ -44,6 +44,7 @@ class RestoreRequest(NamedTuple):
     acls: bool
     quotas: bool
     end_offsets: Mapping[str, str]
+    exclude: Sequence[str]
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -160,6 +161,11 @@ class RestoreRequest(NamedTuple):
         if unsaved := matching(sorted(existing - saved), self.topics or ["*"]):
             warnings.append(f"these topics of the cluster are in no point: {listed(unsaved, 10)}")
         names = sorted(matching(saved, self.topics) if self.topics else saved & existing)
+        warnings += [entry.sentence for entry in checked_patterns(self.exclude, saved, "saved topic", "--exclude")]
+        if excluded := matching(names, self.exclude):
+            warnings.append(f"left out by --exclude: {listed(excluded, 10)}")
+            if not (names := sorted(set(names).difference(excluded))):
+                raise NotFound("--exclude leaves no topic to restore", _LIST_HINT)
         if not names:
             raise NotFound("the point has no topic to restore", f"add --topic, --until or --point; {_LIST_HINT}")
         if (self.options.name is not None or self.end_offsets) and len(names) > 1:

@@ -13,6 +13,7 @@ from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
 from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
@@ -23,7 +24,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
-from logctl.common.patterns import is_pattern, matches
+from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
@@ -37,7 +38,7 @@ class BackupSource:
     """The selected topics of a cluster. `failures` make the point incomplete, `warnings` name records that it lacks,
     and `left_out` names what this cluster or user does not offer."""
 
-    def __init__(self, session: Session, patterns: Sequence[str]) -> None:
+    def __init__(self, session: Session, patterns: Sequence[str], exclude: Sequence[str] = ()) -> None:
         self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
         self.topics: dict[str, SavedTopic] = {}
         self.failures: list[str] = []
@@ -56,6 +57,10 @@ class BackupSource:
         chosen = [name for name in self.names if not patterns or matches(name, patterns)]
         for name in (name for name in patterns if not is_pattern(name) and name not in chosen):
             self.give_up(name, "the topic does not exist, is internal, or is hidden from this user")
+        self.excluded = matching(chosen, exclude)
+        if self.excluded:
+            chosen = sorted(set(chosen).difference(self.excluded))
+            self.left_out.append(f"{listed(self.excluded, 10)} (--exclude)")
         settings = topic_settings(self._cluster, chosen, self._deadline)
         copies = MirrorCopies(session, [*snapshot.topics, *snapshot.failures], self.warnings)
         for name in chosen:

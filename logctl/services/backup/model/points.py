@@ -63,7 +63,7 @@ class PointIndex(TypedDict):
 class Point(TypedDict):
     """The summary of a run. `topics`: the id of each saved topic. `cluster_topics`: all names in the cluster. `parts`:
     the optional fields of the index. `deletion`: the label of the deletion that the point was made for, or ''.
-    `unfinished`: the saved topics that a restore had only partly written."""
+    `unfinished`: the saved topics that a restore had only partly written. `excluded`: those left out on request."""
 
     id: str
     cluster_id: str
@@ -72,6 +72,7 @@ class Point(TypedDict):
     parts: list[str]
     deletion: str
     unfinished: list[str]
+    excluded: NotRequired[list[str]]
     records: int
     size_bytes: int
     added_bytes: int

@@ -147,17 +147,23 @@ def existing_topics(points: Sequence[Point]) -> set[str]:
 
 def overdue_topics(points: Sequence[Point], since_ms: float) -> list[str]:
     """Return the existing topics of the newest point's cluster that were last saved before a time. A topic that only
-    a single run with --topic has saved is not expected to be saved again."""
+    a single run with --topic has saved is not expected to be saved again, nor is a topic that the runs of all
+    topics now exclude."""
     regular = [point for point in points if not point["deletion"] and point["cluster_id"] == points[-1]["cluster_id"]]
     runs = Counter(name for point in regular for name in point["topics"])
     last_points = {name: point for point in regular for name in point["topics"]}
     existing = existing_topics(regular)
-    of_all_topics = {point["id"] for point in regular if point["topics"].keys() >= set(point["cluster_topics"])}
+    of_all_topics = {
+        point["id"]: point.get("excluded", [])
+        for point in regular
+        if {*point["topics"], *point.get("excluded", ())}.issuperset(point["cluster_topics"])
+    }
+    excluded = of_all_topics[max(of_all_topics)] if of_all_topics else []
     return sorted(
         name
         for name, point in last_points.items()
         if name in existing and point_time_ms(point["id"]) < since_ms
-        if runs[name] > 1 or point["id"] in of_all_topics
+        if (name not in excluded if point["id"] in of_all_topics else runs[name] > 1)
     )
 
 
