@@ -58,7 +58,7 @@ def verify(
     max_age: Annotated[
         str | None,
         Argument(
-            "Also fail if the last complete point, or that of a regularly saved topic, is older, such as 2h.",
+            "Also fail if the last complete point, or the end of a regularly saved partition, is older, such as 2h.",
             "DURATION",
         ),
     ] = None,
@@ -90,6 +90,12 @@ def create(
     exclude: _Exclude = (),
     full: Annotated[bool, Argument("Fetch all records again, and share no object with earlier points.")] = False,
     no_schemas: _NoSchemas = False,
+    fail_on_gaps: Annotated[
+        bool,
+        Argument(
+            "Exit with 4 if records expired unsaved, a topic or log was replaced, or a transaction outlasts --timeout."
+        ),
+    ] = False,
 ) -> Unresolved:
     """Add a point to a store: committed records, topic settings, group offsets, ACLs, quotas and schemas.
 
@@ -99,7 +105,7 @@ def create(
     from logctl.services.backup.admin.create import CreateRequest
     from logctl.services.backup.admin.location import StoreOptions
 
-    return CreateRequest(StoreOptions(store, store_config), topics, full, not no_schemas, exclude)
+    return CreateRequest(StoreOptions(store, store_config), topics, full, not no_schemas, exclude, fail_on_gaps)
 
 
 @change(

@@ -27,6 +27,7 @@ from logctl.client.positions import Range, TopicPartition
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
 from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
+from logctl.services.backup.admin.gaps import held_partitions, replaced_topics
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.admin.source import BackupSource
 from logctl.services.backup.model.points import (
@@ -55,6 +56,7 @@ class CreateArguments(TypedDict):
     full: bool
     schemas: bool
     exclude: NotRequired[list[str]]
+    fail_on_gaps: NotRequired[bool]
 
 
 class CreateRequest(NamedTuple):
@@ -63,6 +65,7 @@ class CreateRequest(NamedTuple):
     full: bool
     schemas: bool
     exclude: Sequence[str]
+    fail_on_gaps: bool
 
     def check(self) -> None: ...
 
@@ -82,7 +85,12 @@ class CreateRequest(NamedTuple):
         if excluded and not chosen:
             raise NotFound("--exclude leaves no topic to save", "`logctl topic list` shows the topics")
         arguments = CreateArguments(
-            store=location, topics=list(self.topics), full=self.full, schemas=self.schemas, exclude=list(self.exclude)
+            store=location,
+            topics=list(self.topics),
+            full=self.full,
+            schemas=self.schemas,
+            exclude=list(self.exclude),
+            fail_on_gaps=self.fail_on_gaps,
         )
         sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
         step = Step(create.name, f"{sentence}: {listed(chosen, 10)}" if chosen else sentence, arguments)
@@ -103,21 +111,32 @@ class PointRun:
         """By name, the topic's last point and the topic in that point."""
         self.source = BackupSource(session, arguments["topics"], arguments.get("exclude", ()))
         self.ranges: dict[TopicPartition, Range] = {}
+        self._points: list[Point] = []
+        self.gaps: list[str] = []
+        """The point's warnings about records that may be in no point."""
 
     def events(self) -> Generator[Event, None, Point]:
         session, source = self._session, self.source
         self._read_earlier_points()  # before the ranges, so that a concurrent run's point never ends behind them
         source.read_groups()
-        self.ranges, held_back = source.read_ranges(session.timeout_s if self._deletion else _TRANSACTION_WAIT_S)
-        (source.failures if self._deletion else source.warnings).extend(held_back)
+        is_patient = self._deletion or self._arguments.get("fail_on_gaps")
+        self.ranges, held_back = source.read_ranges(session.timeout_s if is_patient else _TRANSACTION_WAIT_S)
+        (source.failures if self._deletion else self.gaps).extend(
+            f"an open transaction holds back {name}:{number}: the records from offset {end} on are not saved"
+            for (name, number), end in held_back.items()
+        )
         self._earlier = {name: earlier for name, earlier in self._earlier.items() if name in source.topics}
         index = PointIndex(id=new_point_id(now_ms()), topics=source.topics)
         copy = RecordCopy(session, self._store, source, index["id"])
         self._refuse_failures()
         yield from copy.run(self._take_over(index["id"]))
         self._refuse_failures()
-        source.warn_of_gaps()
+        self.gaps += source.gap_warnings()
+        held_back = {place: end for place, end in held_back.items() if place[0] in source.topics}
         if not self._deletion:
+            whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
+            for sentence, is_gap in replaced_topics(self._store, self._points, whole):
+                (self.gaps if is_gap else source.warnings).append(sentence)
             source.add_parts(index, with_schemas=self._arguments["schemas"])
         extents = list(extents_of(source.topics.values()))
         for damage in self._store.absent(extents).values():
@@ -131,10 +150,11 @@ class PointRun:
             deletion=self._deletion,
             unfinished=source.unfinished,
             excluded=source.excluded,
+            held_back=list(held_partitions(session, self._points, held_back)),
             records=sum(extent["records"] for extent in extents),
             size_bytes=total_bytes(extents),
             added_bytes=copy.added_bytes,
-            warnings=source.warnings,
+            warnings=source.warnings + self.gaps,
             failures=source.failures,
         )
         self._store.commit(point, index, {name: point_id for name, (point_id, _) in self._earlier.items()})
@@ -148,7 +168,8 @@ class PointRun:
     def _read_earlier_points(self) -> None:
         source, (points, damaged) = self.source, self._store.points()
         wanted = {name: topic["id"] for name, topic in source.topics.items()}
-        for point in (point for point in reversed(points) if point["cluster_id"] == source.cluster_id):
+        self._points = [point for point in points if point["cluster_id"] == source.cluster_id]
+        for point in reversed(self._points):
             try:
                 for name, _ in wanted.items() & point["topics"].items():
                     self._earlier[name] = point["id"], self._store.index(point["id"])["topics"][name]
@@ -166,8 +187,8 @@ class PointRun:
         for place, (start, end) in self.ranges.items():
             partition, earlier = source.topics[place[0]]["partitions"][place[1]], continued.get(place)
             partition["history"], partition["end_offset"] = earlier["history"] if earlier else point_id, end
-            if earlier and earlier["end_offset"] < start:
-                gap = f"offsets {earlier['end_offset']} to {start - 1} of {place[0]}:{place[1]}"
+            if (due := earlier["end_offset"] if earlier else 0) < start and (earlier or self._is_new(place)):
+                gap = f"offsets {due} to {start - 1} of {place[0]}:{place[1]}"
                 source.gaps.append((place, start, f"{gap} were deleted before they were saved"))
             elif earlier and place not in refetched:
                 partition["extents"], start = earlier["extents"], earlier["end_offset"]
@@ -177,6 +198,14 @@ class PointRun:
         for name, (_, topic) in self._earlier.items() if source.lacks_groups else ():
             source.topics[name]["groups"] = topic["groups"] | source.topics[name]["groups"]
         return spans
+
+    def _is_new(self, place: TopicPartition) -> bool:
+        """Return whether the partition was created since the last run."""
+        name, number = place
+        if name in self._earlier:
+            return number >= len(self._earlier[name][1]["partitions"])
+        last = next((point for point in reversed(self._points) if not point["deletion"]), None)
+        return last is not None and name not in last["cluster_topics"]
 
     def _continued_partitions(self) -> dict[TopicPartition, SavedPartition]:
         """Return the saved partitions whose log is still the same, without the records that the log has dropped."""
@@ -198,7 +227,7 @@ class PointRun:
                 compared[place] = partition
         for name, number in sorted(replaced | replaced_logs(self._session, compared)):
             del saved[name, number]
-            self.source.warnings.append(
+            self.gaps.append(
                 f"the log of {name}:{number} was truncated or replaced, and is saved anew; "
                 f"point {self._earlier[name][0]} has the earlier records"
             )
@@ -244,7 +273,8 @@ def _events(session: Session, arguments: CreateArguments) -> RunningAction:
         point = yield from run.events()
     except DeadlineExceeded as error:  # the outcome is known, unlike that of other steps
         raise OperationFailed(f"no point was added: {error.message}", error.hint) from error
-    yield from (Remains(warning("backup-gap", sentence)) for sentence in point["warnings"])
+    failing = run.gaps if arguments.get("fail_on_gaps") else ()
+    yield from (Remains(warning("backup-gap", sentence), sentence in failing) for sentence in point["warnings"])
     yield from (Remains(warning("backup-incomplete", sentence), fails=True) for sentence in point["failures"])
     sentence = (
         f"saved point {point['id']} with {counted(len(point['topics']), 'topic')} and "

@@ -119,9 +119,9 @@ class BackupSource:
         self.lacks_groups = bool(failures)
         self.failures += [f"the offsets of {name} are not saved: {error.message}" for name, error in failures.items()]
 
-    def read_ranges(self, patience_s: float) -> tuple[dict[TopicPartition, Range], list[str]]:
-        """Return the committed range of each partition, after a wait for the transactions that are open now, and a
-        sentence for each partition that such a transaction still holds back."""
+    def read_ranges(self, patience_s: float) -> tuple[dict[TopicPartition, Range], dict[TopicPartition, int]]:
+        """Return the committed range of each partition, after a wait for the transactions that are open now, and the
+        end of each partition that such a transaction still holds back."""
         cluster, deadline = self._cluster, self._deadline
         deadline.renew()
         described = cluster.refresh(deadline, list(self.topics)).topics
@@ -134,22 +134,18 @@ class BackupSource:
         while True:
             deadline.renew()
             stable = ranges(cluster, places, True, deadline)
-            held_back = [
-                f"an open transaction holds back {name}:{number}: the records from offset {end} on are not saved"
-                for (name, number), (_, end) in stable.items()
-                if end < written[name, number].end
-            ]
+            held_back = {place: end for place, (_, end) in stable.items() if end < written[place].end}
             if not held_back or patience.expired:
                 return stable, held_back
             backoff.pause(patience)
 
-    def warn_of_gaps(self) -> None:
-        """Add a warning for each gap, except where Kafka Streams has purged records that it had consumed."""
+    def gap_warnings(self) -> list[str]:
+        """Return a warning for each gap, except where Kafka Streams has purged records that it had consumed."""
         firsts, purged = {place: first for place, first, _ in self.gaps}, set()
         self._deadline.renew()
         with suppress(LogctlError):  # a gap of unknown cause is reported
             purged = purged_partitions(self._cluster, firsts, self._deadline) if firsts else set()
-        self.warnings += [sentence for place, _, sentence in self.gaps if place not in purged]
+        return [sentence for place, _, sentence in self.gaps if place not in purged]
 
     def add_parts(self, index: PointIndex, *, with_schemas: bool) -> None:
         """Add ACLs, quotas and schemas. Call this after `read_ranges`, so that each record's schema is included."""

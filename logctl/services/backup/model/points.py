@@ -60,6 +60,15 @@ class PointIndex(TypedDict):
     schemas: NotRequired[dict[str, Any]]
 
 
+class HeldPartition(TypedDict):
+    """A partition that an open transaction ends at `offset`. Its records since `since_ms` are not saved."""
+
+    topic: str
+    partition: int
+    offset: int
+    since_ms: int
+
+
 class Point(TypedDict):
     """The summary of a run. `topics`: the id of each saved topic. `cluster_topics`: all names in the cluster. `parts`:
     the optional fields of the index. `deletion`: the label of the deletion that the point was made for, or ''.
@@ -73,6 +82,7 @@ class Point(TypedDict):
     deletion: str
     unfinished: list[str]
     excluded: NotRequired[list[str]]
+    held_back: NotRequired[list[HeldPartition]]
     records: int
     size_bytes: int
     added_bytes: int

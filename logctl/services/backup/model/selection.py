@@ -167,6 +167,19 @@ def overdue_topics(points: Sequence[Point], since_ms: float) -> list[str]:
     )
 
 
+def overdue_partitions(points: Sequence[Point], since_ms: float) -> list[str]:
+    """Return the partitions whose last point an open transaction has ended before a time, as 'orders:0'."""
+    own = [point for point in points if point["cluster_id"] == points[-1]["cluster_id"]]
+    last_points, existing = {name: point for point in own for name in point["topics"]}, existing_topics(own)
+    return [
+        f"{held['topic']}:{held['partition']}"
+        for point in own
+        for held in point.get("held_back", ())
+        if held["since_ms"] < since_ms <= point_time_ms(point["id"])  # an older point is left to `overdue_topics`
+        if held["topic"] in existing and last_points[held["topic"]] is point
+    ]
+
+
 def indispensable(points: Sequence[Point]) -> set[str]:
     """Return the points that no age removes. For each cluster, these are the newest complete point that has records,
     and the newest point of each part and of each topic that still exists. An unfinished restore does not

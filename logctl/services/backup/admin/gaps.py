@@ -1,0 +1,73 @@
+"""Finds what a new point lacks by comparing it with the earlier points of its cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.wording import counted
+from logctl.client.consuming.fetch_session import FetchOptions
+from logctl.client.consuming.span_reader import Portion, SpanReader
+from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition
+from logctl.services.backup.admin.successors import is_restored_from, record_count
+from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
+from logctl.services.backup.model.store import BackupDamaged, BackupStore
+
+_FIRST_BATCH: Final = FetchOptions(max_bytes=1 << 20, partition_bytes=32 << 10)
+
+
+def _last_point(points: Sequence[Point], name: str) -> Point | None:
+    return next((point for point in reversed(points) if name in point["topics"]), None)
+
+
+def replaced_topics(
+    store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic]
+) -> Iterator[tuple[str, bool]]:
+    """Yield a warning for each topic that was created again since its last point, other than by a restore, and
+    whether the earlier topic was deleted unsaved."""
+    for name, topic in topics.items():
+        last = _last_point(points, name)
+        if last is None or last["topics"][name] == topic["id"] or name in last["unfinished"]:
+            continue
+        earlier = "the earlier topic"
+        with suppress(BackupDamaged):
+            lost = store.index(last["id"])["topics"][name]
+            if is_restored_from(store, topic, lost):
+                continue
+            earlier += f" with {counted(record_count(lost), 'record')}"
+        sentence = (
+            f"topic {name} was deleted and created again, and now has {counted(record_count(topic), 'record')}; "
+            f"`logctl backup restore --topic {name} --point {last['id']} --replace` brings back {earlier}"
+        )
+        yield sentence, not last["deletion"]
+
+
+def held_partitions(
+    session: Session, points: Sequence[Point], ends: Mapping[TopicPartition, int]
+) -> Iterator[HeldPartition]:
+    """Yield the partitions with the time of the first unsaved record. Producers choose that time, so the topic's last
+    point limits it."""
+    times_ms = _batch_times_ms(session, ends) if ends else {}
+    for (name, number), end in ends.items():
+        since_ms = min(times_ms.get((name, number), now_ms()), now_ms())
+        if last := _last_point(points, name):
+            known_ms = (
+                held["since_ms"]
+                for held in last.get("held_back", ())
+                if (held["topic"], held["partition"], held["offset"]) == (name, number, end)
+            )
+            since_ms = next(known_ms, max(since_ms, point_time_ms(last["id"])))
+        yield HeldPartition(topic=name, partition=number, offset=end, since_ms=since_ms)
+
+
+def _batch_times_ms(session: Session, offsets: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
+    reader = SpanReader(session.cluster, _FIRST_BATCH, session.timeout_s, skips_unreadable=True)
+    reader.add({place: (offset, offset + 1) for place, offset in offsets.items()})
+    return {
+        event.partition: time_ms
+        for event in reader.events()
+        if isinstance(event, Portion) and event.walked and (time_ms := event.walked[0][1].max_timestamp) >= 0
+    }
