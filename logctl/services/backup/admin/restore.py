@@ -11,7 +11,6 @@ from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
-from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_reading
 from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
@@ -81,7 +80,8 @@ class RestoreRequest(NamedTuple):
             warnings += [*_source_warnings(points, source), *namesake_warnings(store, points, source)]
         count = len(plans) + len(refused)
         title = plans[0].title if count == 1 else f"restore {counted(count, 'topic')}"
-        schemas = self._schemas(session, store, points, max(entry["following"] or entry["base"] for entry in sources))
+        last_used = max(source["following"] or source["base"] for source in sources)
+        schemas = self._schemas(session, store, points, last_used, accepted)
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
         needed = tuple(change.resource for change in schemas.changes[:1])
         plans = [
@@ -184,7 +184,14 @@ class RestoreRequest(NamedTuple):
             source["end_offsets"] = {number: int(end) for number, end in self.end_offsets.items()}
         return source
 
-    def _schemas(self, session: Session, store: BackupStore, points: Sequence[Point], last_used: str) -> Plan:
+    def _schemas(
+        self,
+        session: Session,
+        store: BackupStore,
+        points: Sequence[Point],
+        last_used: str,
+        sources: Sequence[TopicSource],
+    ) -> Plan:
         """Plan the import of the first schemas that were saved with or after the records, or else of the last ones."""
         before, after = around([point for point in points if "schemas" in point["parts"]], point_time_ms(last_used) - 1)
         if (
@@ -193,12 +200,9 @@ class RestoreRequest(NamedTuple):
             or not store.index(point["id"])["schemas"]["subjects"]
         ):
             return Plan("no schemas")
-        from logctl.services.backup.admin.schemas import schema_import
+        from logctl.services.backup.admin.schemas import schema_plan
 
-        session.deadline.renew()
-        operation = schema_import(session, store.index(point["id"])["schemas"])
-        plan = operation.plan(observe(session, operation.wants()))
-        return plan if plan.steps else plan._replace(notes=())
+        return schema_plan(session, store, point, sources if self.topics or self.exclude or self.options.name else None)
 
     def _access(self, store: BackupStore, points: Sequence[Point], until_ms: int | None) -> Iterator[Operation]:
         """Yield the changes of quotas and ACLs. They come last, because they could slow or lock out the restore."""

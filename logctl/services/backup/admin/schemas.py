@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
-from logctl.admin.changes.operation import Operation
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.admin.wording import counted, listed
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.folders import state_home
 from logctl.common.private_folders import make_private_folder
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
+from logctl.services.backup.admin.needed_schemas import needed_subjects
+from logctl.services.backup.model.points import Point
+from logctl.services.backup.model.selection import TopicSource
+from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport, export_path, write_export
 from logctl.services.registry.admin.exporting import read_registry
@@ -37,31 +44,85 @@ def saved_schemas(session: Session, warn: Callable[[str], None]) -> dict[str, An
     return {"subjects": subjects, "settings": dict(export.settings), "highest_ids": dict(export.highest_ids)}
 
 
-def schema_import(session: Session, saved: Mapping[str, Any]) -> Operation:
-    """Return the import of the saved versions with their ids. A registry that is in use keeps its settings, those of
-    its subjects, and its soft deletions. Raises OperationFailed for conflicts."""
-    if find_service(session, REGISTRY) is None:
-        message = "the backup has schemas, and no schema registry is known for this cluster"
-        raise UsageError(message, f"add --registry URL, or {_WITHOUT}")
-    registry, subjects = registry_of(session), []
-    existing = set(registry.subjects(deleted=True))
+def schema_plan(session: Session, store: BackupStore, point: Point, only_for: Sequence[TopicSource] | None) -> Plan:
+    """Plan the import of a point's schemas: all, or only those that the records of some sources need."""
+    export = _export_of(store.index(point["id"])["schemas"])
+    is_source = point["cluster_id"] == session.cluster.cluster_id
+    if only_for is None:
+        return _import_plan(session, export, is_source=is_source)
+    with suppress(UsageError, OperationFailed, AccessDenied):  # these matter only for the needed versions
+        if not (whole := _import_plan(session, export, is_source=is_source)).steps:
+            return whole  # without decoding any record
+    needed = needed_subjects(store, only_for, export.subjects)
+    plan = (
+        _import_plan(session, export._replace(subjects=needed), is_source=is_source) if needed else Plan("no schemas")
+    )
+    if others := sum(len(entry.versions) for entry in export.subjects) - sum(len(entry.versions) for entry in needed):
+        session.front_end.note(f"left out: {counted(others, 'saved schema version')} that no restored record needs")
+    return plan
+
+
+def _export_of(saved: Mapping[str, Any]) -> RegistryExport:
+    subjects = []
     for name, subject in saved["subjects"].items():
-        states = version_states(registry, name) if name in existing else {}
         versions = [
             RegisteredVersion(name, entry["version"], entry["id"], SchemaSource.from_body(entry))
             for entry in subject["versions"]
         ]
-        merged = dict.fromkeys(subject["deleted"], DELETED) | dict(states)
-        deleted = frozenset(entry.version for entry in versions if merged.get(entry.version) == DELETED)
-        is_in_use = name in existing or (existing and not versions)
-        settings = dict.fromkeys(subject["settings"]) if is_in_use else subject["settings"]
-        subjects.append(ExportedSubject(name, settings, versions, deleted))
-        session.deadline.renew()
-    export = RegistryExport(subjects, saved["settings"], highest_ids=saved["highest_ids"])
+        subjects.append(ExportedSubject(name, subject["settings"], versions, frozenset(subject["deleted"])))
+    return RegistryExport(subjects, saved["settings"], highest_ids=saved["highest_ids"])
+
+
+def _import_plan(session: Session, export: RegistryExport, *, is_source: bool) -> Plan:
+    """Plan the import of the versions with their ids. `is_source`: they were saved from this cluster. Raises
+    OperationFailed for conflicts."""
+    session.deadline.renew()
+    if find_service(session, REGISTRY) is None:
+        message = "the backup has schemas, and no schema registry is known for this cluster"
+        raise UsageError(message, f"add --registry URL, or {_WITHOUT}")
+    existing = set(registry_of(session).subjects(deleted=True))
+    warnings: list[str] = []
+    export = export._replace(subjects=_fitted(session, export.subjects, existing, warnings, is_source=is_source))
     folder = export_path(str(state_home() / "restores" / f"schemas-{export.digest()}"))
     make_private_folder(folder)
     list(write_export(folder, export))
     try:
-        return ImportSchemas(str(folder), keep_global=bool(existing)).resolve(session)
+        operation = ImportSchemas(str(folder), keep_global=bool(existing)).resolve(session)
     except OperationFailed as error:
         raise OperationFailed(error.message, f"name an empty registry with --registry, or {_WITHOUT}") from None
+    plan = operation.plan(observe(session, operation.wants()))
+    return plan._replace(warnings=(*warnings, *plan.warnings), notes=plan.notes if plan.steps else ())
+
+
+def _fitted(
+    session: Session, subjects: Sequence[ExportedSubject], existing: set[str], warnings: list[str], *, is_source: bool
+) -> list[ExportedSubject]:
+    """Return the subjects such that a registry in use keeps their settings and soft deletions. A version that the
+    source's subject has lost since is soft-deleted, unless a schema refers to it: its id then decodes records, but no
+    producer gets it as the latest."""
+    registry, fitted = registry_of(session), []
+    versions = (entry for subject in subjects for entry in subject.versions)
+    referenced = {(name, number) for entry in versions for _, name, number in entry.source.references}
+    for subject in subjects:
+        name, numbers = subject.name, {entry.version for entry in subject.versions}
+        states = version_states(registry, name) if name in existing else {}
+        merged = dict.fromkeys(subject.deleted, DELETED) | dict(states)
+        deleted = {number for number in numbers if merged.get(number) == DELETED}
+        latest = max((number for number, state in states.items() if state != DELETED), default=0)
+        newer = {number for number in numbers - merged.keys() if number > latest}
+        if is_source and states and (hidden := {number for number in newer if (name, number) not in referenced}):
+            deleted |= hidden
+            warnings.append(
+                f"subject {name} no longer has version {listed(sorted(hidden))}, which is imported as soft-deleted: "
+                "records can be decoded, and the subject's latest version stays"
+            )
+        if newer - deleted and (states or (is_source and existing)):
+            warnings.append(
+                f"version {max(newer - deleted)}, which the registry lacks or has deleted, becomes the latest version "
+                f"of subject {name}; --no-schemas leaves the registry as it is"
+            )
+        is_in_use = name in existing or (existing and not numbers)
+        settings = dict.fromkeys(subject.settings) if is_in_use else subject.settings
+        fitted.append(subject._replace(settings=settings, deleted=frozenset(deleted)))
+        session.deadline.renew()
+    return fitted
