@@ -19,6 +19,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.positions import parse_time_ms
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches
+from logctl.services.backup.admin.application_warnings import application_warnings
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
@@ -78,6 +79,7 @@ class RestoreRequest(NamedTuple):
         plans, accepted = list(planned.values()), [source for source in sources if source["topic"] in planned]
         for source in accepted:
             warnings += [*_source_warnings(points, source), *namesake_warnings(store, points, source)]
+        warnings += application_warnings(session, store, [step for plan in plans for step in plan.steps])
         count = len(plans) + len(refused)
         title = plans[0].title if count == 1 else f"restore {counted(count, 'topic')}"
         last_used = max(source["following"] or source["base"] for source in sources)

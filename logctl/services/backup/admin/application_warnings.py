@@ -1,0 +1,74 @@
+"""Warns of the applications that cannot simply continue on restored topics."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from logctl.admin.changes.operation import Step
+from logctl.admin.contexts.session import Session
+from logctl.admin.wording import listed
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.services.backup.admin.saved_records import saved_batches, saved_records
+from logctl.services.backup.model.points import SavedTopic, extents_of
+from logctl.services.backup.model.selection import select_topic
+from logctl.services.backup.model.store import BackupStore
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.recomputing import recomputing_commands
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
+from logctl.wire.primitives import uuid_text
+
+
+def application_warnings(session: Session, store: BackupStore, steps: Sequence[Step]) -> Iterator[str]:
+    """Yield the warnings for the steps that restore topics."""
+    topics = {
+        step.arguments["topic"]["name"]: select_topic(step.arguments["source"], store.index).saved for step in steps
+    }
+    has_groups = any(step.arguments["groups"] for step in steps)
+    if has_groups and (outputs := [name for name, topic in topics.items() if _ends_with_transactions(store, topic)]):
+        yield (
+            f"transactions wrote to {listed(outputs, 10)}, and the groups' offsets were saved before the records: an "
+            "exactly-once application that ran during the backup repeats its last transactions, and writes their "
+            "results twice"
+        )
+    if topics:
+        yield from _query_warnings(session, store, topics)
+
+
+def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:
+    newest = sorted(extents_of([topic]), key=lambda extent: extent["object"])[-1:]
+    return any(batch.header.is_transactional for batch in saved_batches(store, newest))
+
+
+def _query_warnings(session: Session, store: BackupStore, topics: Mapping[str, SavedTopic]) -> Iterator[str]:
+    session.deadline.renew()
+    try:
+        definitions = _saved_definitions(store, topics) or read_definitions(session.cluster, session.deadline)
+    except AccessDenied:  # also the answer of a cluster without SQL
+        return
+    except (OperationFailed, DeadlineExceeded) as error:
+        yield f"cannot check whether SQL queries use the restored topics: {error.message}"
+        return
+    queries = list(definitions.queries.values())
+    changed = set(topics)
+    if DEFINITIONS_TOPIC in topics:
+        ids = {
+            topic.name: uuid_text(topic.topic_id) for topic in session.cluster.refresh(session.deadline, None).topics
+        }
+        changed |= {name for query in queries for name, known in query.topic_ids.items() if ids.get(name) != known}
+    if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
+        commands = ", ".join(f"`{command}`" for command in recomputing_commands(failing, queries))
+        yield (
+            f"these SQL queries will fail, because a query cannot continue on a restored topic: "
+            f"{', '.join(query.id for query in failing)}. To compute their results again without doubling any, run "
+            f"after the restore: {commands}. The trim also deletes rows of other producers, and results whose input "
+            "has expired; to keep those and skip the unread records, only restart these queries, with --from latest"
+        )
+
+
+def _saved_definitions(store: BackupStore, topics: Mapping[str, SavedTopic]) -> SqlDefinitions | None:
+    if DEFINITIONS_TOPIC not in topics:
+        return None
+    definitions = SqlDefinitions()
+    for record in saved_records(store, extents_of([topics[DEFINITIONS_TOPIC]])):
+        definitions.apply(record.key, record.value)
+    return definitions
