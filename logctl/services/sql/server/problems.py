@@ -78,8 +78,10 @@ def is_out_of_memory(error: Exception) -> bool:
 
 def restart_advice(query: QueryDefinition) -> str:
     return (
-        f"restart the query with empty state: `logctl sql query restart {query.id} --from earliest` "
-        "(or --from committed or latest)"
+        f"restart the query with empty state: `logctl sql query restart {query.id} --from earliest` writes all results "
+        f"again, so first empty topic {query.sink.topic} with `logctl topic trim`, and treat the queries that read it "
+        "alike; --from latest skips the unread records; --from committed repeats no record, unless an input topic was "
+        "restored or created again"
     )
 
 

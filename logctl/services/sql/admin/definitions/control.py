@@ -246,7 +246,10 @@ def _after_commits(
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
     for name in (name for name in topics if name not in whole):
         if query.topic_ids.get(name) != ids.get(name):
-            warnings.append(f"topic {name} was deleted and created again, so the SQL query reads it from its beginning")
+            warnings.append(
+                f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
+                f"topic was restored from a backup, {label(query.sink)} gets the earlier results a second time"
+            )
             continue
         wanted = [committed.get((name, n), query.start_offset(name, n)) for n in range(len(firsts[name]))]
         offsets[name] = tuple(map(max, wanted, firsts[name]))
