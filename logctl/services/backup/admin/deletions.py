@@ -22,7 +22,6 @@ from logctl.admin.wording import listed
 from logctl.client.positions import ranges
 from logctl.common.errors import Cancelled, LogctlError, NotFound, OperationFailed
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
-from logctl.services.backup.model.selection import source_of
 
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
@@ -129,7 +128,9 @@ def saved_hint(deletions: Sequence[SavedDeletion]) -> str:
 
 def with_restores(plan: Plan, session: Session) -> Plan:
     """Return the plan in which each undo of a deletion is the restore of the deletion's point."""
+    from logctl.services.backup.admin.application_warnings import application_warnings
     from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
+    from logctl.services.backup.admin.successors import undo_source
 
     steps: list[Step] = []
     changes, warnings = {change.resource: change for change in plan.changes}, list(plan.warnings)
@@ -138,15 +139,17 @@ def with_restores(plan: Plan, session: Session) -> Plan:
             steps.append(step)
             continue
         name, store = step.arguments["name"], open_backups(step.arguments["store"], session)
-        points = [point for point in store.points().points if point["deletion"] == step.arguments["label"]]
+        stored = store.points().points
+        points = [point for point in stored if point["deletion"] == step.arguments["label"]]
         if not points:
             message = f"the point from before the deletion of topic {name} was pruned from {store.url}, or is damaged"
             raise NotFound(message, f"look for other points with `logctl backup list --topic {name}`")
-        planner = TopicPlanner(session, store, source_of(points, name, None, store.index), TopicOptions())
+        source, namesakes = undo_source(store, stored, points[-1], name)
+        planner = TopicPlanner(session, store, source, TopicOptions())
         restore = planner.plan(step.arguments["store"])
         steps += restore.steps
         changes |= {change.resource: change for change in restore.changes}
-        warnings += restore.warnings
+        warnings += [*restore.warnings, *namesakes, *application_warnings(session, store, restore.steps)]
     return plan._replace(steps=tuple(steps), changes=tuple(changes.values()), warnings=tuple(warnings))
 
 

@@ -18,7 +18,7 @@ from logctl.client.deadline import now_ms
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.model.points import Point, point_time_ms
-from logctl.services.backup.model.selection import indispensable
+from logctl.services.backup.model.selection import before_empty_successors, indispensable
 from logctl.services.backup.model.store import BackupDamaged, BackupStore, point_key, run_of
 from logctl.services.backup.model.usage import Usage
 from logctl.tier.store import StoredObject
@@ -53,7 +53,8 @@ class PruneRequest(NamedTuple):
             raise NotFound(f"{store.url} has no point {listed(unknown)}", "`logctl backup list` shows the points")
         try:
             if self.age_ms is not None:
-                kept = indispensable([point for point in points if point["id"] not in removed])
+                remaining = [point for point in points if point["id"] not in removed]
+                kept = indispensable(remaining).union(before_empty_successors(remaining, store.index))
                 _require_objects(store, kept)
                 removed |= {point_id for point_id in ids - kept if now_ms() - point_time_ms(point_id) > self.age_ms}
             unneeded = _unneeded(store, _runs_used_by(store, removed), removed)
