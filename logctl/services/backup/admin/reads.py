@@ -14,7 +14,7 @@ from logctl.client.deadline import now_ms
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
 from logctl.services.backup.model.points import Extent, Point, point_time_ms
-from logctl.services.backup.model.selection import indispensable, overdue_topics
+from logctl.services.backup.model.selection import indispensable, overdue_partitions, overdue_topics
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 from logctl.services.backup.model.usage import Usage
 
@@ -94,6 +94,12 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None,
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     elif max_age_ms is not None and (overdue := overdue_topics(points, now_ms() - max_age_ms)):
         problem = f"the last point of these topics is older than --max-age: {listed(overdue, 20)}"
+        faults.append(BackupFault(name=store.url, problem=problem, points=[]))
+    if max_age_ms is not None and (held := overdue_partitions(points, now_ms() - max_age_ms)):
+        problem = (
+            f"open transactions have kept records of {listed(held, 20)} unsaved for longer than --max-age; "
+            "find them with `logctl txn list`"
+        )
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     for sentence in store.lost_point_warnings():
         session.front_end.warn(sentence)
