@@ -22,7 +22,7 @@ from logctl.client.consuming.span_reader import SpanReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.services.backup.model.points import new_point_id
-from logctl.services.backup.model.selection import existing_topics, overdue_topics
+from logctl.services.backup.model.selection import existing_topics, overdue_partitions, overdue_topics
 from logctl.services.backup.model.store import BackupStore
 
 
@@ -87,12 +87,20 @@ def test_until_is_a_prefix_that_survives_a_later_trim(site):
     commit(site.bootstrap, site.topic, site.topic, 6)
     site.unsaved(f"topic trim {site.topic} --before-offset 2")
     site.save()
-    site.restore(f"--until @{until_ms}")
+    warned = site.restore(f"--until @{until_ms}")
+    assert "1 record dated before" in warned
+    assert "--end-offset 0=6" in warned
     site.run(f"record produce {site.copy}", stdin="x")
     assert (site.values(), site.values(group=site.topic)) == ("abcdx", "x")
     site.copy += "-latest"
     site.restore()
     assert site.values() == "cdef"
+    for options, values in ((f"0=6 --until @{until_ms}", "abcdef"), ("0=4", "cd")):
+        site.copy += "x"
+        assert "dated before" not in site.restore(f"--end-offset {options}")
+        assert site.values() == values
+    for wrong in ("0=7", "1=0", "0=-1"):
+        site.restore(f"--end-offset {wrong}", 2)
 
 
 def test_a_gap_is_named_and_a_new_topic_is_another_history(site):
@@ -113,6 +121,43 @@ def test_a_gap_is_named_and_a_new_topic_is_another_history(site):
     site.copy += "-new"
     site.restore(f"--until @{until_ms} {advice}")
     assert site.values() == "tuvwxyz"
+
+
+def test_a_timer_fails_once_for_each_gap_but_not_for_a_restore(site):
+    site.save("--fail-on-gaps")
+    site.produce("def")
+    site.unsaved(f"topic trim {site.topic} --before-offset 4")
+    site.save("--fail-on-gaps", 4)
+    site.unsaved(f"topic delete {site.topic}")
+    site.run(f"backup restore --topic {site.topic}")
+    site.save("--fail-on-gaps")
+    site.unsaved(f"topic delete {site.topic}")
+    site.run(f"topic create {site.topic}")
+    assert "earlier topic with 2 records" in site.save("--fail-on-gaps", 4)
+    site.save("--fail-on-gaps")
+
+
+@pytest.mark.parametrize("command", ["audit undo last -y", "backup restore"])
+def test_an_empty_successor_does_not_replace_the_lost_topic(site, command):
+    site.run(f"topic delete {site.topic} -y")
+    site.run(f"topic create {site.topic}")
+    site.save()
+    site.run("backup prune --older-than 1ms -y")
+    site.run(f"topic delete {site.topic} -y")
+    site.run(command)
+    assert site.values(site.topic) == "abc"
+
+
+def test_a_refused_or_excluded_topic_does_not_block_the_others(site):
+    lost, unwanted, unsaved = (f"{site.topic}-{word}" for word in ("lost", "unwanted", "unsaved"))
+    site.run(f"topic create {lost} {unwanted} {unsaved}")
+    site.run(f"backup create --topic {site.topic}* --exclude *-unsaved")
+    assert site.points()[0]["topics"] == [site.topic, lost, unwanted]
+    site.unsaved(f"topic delete {lost} {unwanted}")
+    assert f"topic {site.topic} is not restored" in site.run("backup restore --exclude *-unwanted", 4)
+    assert site.run(f"topic list {site.topic}-* -o name").split() == [lost, unsaved]
+    site.run("backup restore --exclude *-unwanted", 5)
+    site.run("backup restore --exclude *", 1)
 
 
 def test_the_deletion_of_a_user_who_sees_few_topics_hides_no_topic():
@@ -257,12 +302,45 @@ def test_schema_ids_keep_their_meaning(site):
     with running_registry() as source, running_registry() as empty, running_registry() as other:
         schema_id = source.register("orders-value", avro_record("id"))
         assert other.register("other-value", avro_record("other")) == schema_id
+        site.produce([framed(schema_id)])
         site.save(f"--registry {source.url}")
         assert "--no-schemas" in site.restore(code=2)
         assert "conflict" in site.restore(f"--registry {other.url}", 1)
         site.restore(f"--registry {empty.url}")
         assert empty.get(f"/schemas/ids/{schema_id}") == source.get(f"/schemas/ids/{schema_id}")
-    assert site.values() == "abc"
+    assert site.values() == "abc" + framed(schema_id)
+
+
+def framed(schema_id):
+    return schema_id.to_bytes(5).decode() + "x"
+
+
+def test_only_needed_schemas_are_imported_and_a_deleted_version_is_not_the_latest(site):
+    with running_registry() as live, running_registry() as empty:
+        live.call("PUT", "/config", {"compatibility": "NONE"})
+        subject = f"{site.topic}-value"
+        live.register("colour", {"type": "enum", "name": "Colour", "symbols": ["RED"]})
+        first_id = live.register(subject, avro_record("id"))
+        schema = {"type": "record", "name": "Bad", "fields": [{"name": "colour", "type": "Colour"}]}
+        bad_id = live.register(subject, schema, references=[("Colour", "colour", 1)])
+        live.register("other-value", avro_record("id"))
+        for value in ("plain", framed(bad_id), framed(first_id)):
+            site.produce([value])
+            site.save(f"--registry {live.url}")
+        for query in ("", "?permanent=true"):
+            live.call("DELETE", f"/subjects/{subject}/versions/2{query}")
+
+        def versions_after(registry, point):
+            site.copy += "x"
+            site.restore(f"-y --registry {registry.url} --point {site.points()[point]['name']}")
+            return [registry.get(f"/subjects/{subject}/versions{query}") for query in ("", "?deleted=true")]
+
+        assert versions_after(live, 0) == [[1], [1]]
+        assert versions_after(live, 1) == [[1], [1, 2]]
+        assert "Bad" in live.get(f"/schemas/ids/{bad_id}")["schema"]
+        assert versions_after(empty, 1) == [[2], [2]]
+        assert versions_after(empty, 2) == [[1, 2], [1, 2]]
+        assert set(empty.get("/subjects")) == {"colour", subject}
 
 
 def test_old_records_do_not_expire_and_rules_bind_the_result(site):
@@ -394,10 +472,16 @@ def test_an_open_transaction_is_named_and_stops_a_deletion(site):
         producer.begin()
         producer.send(site.topic, 0, "x")
         assert "from offset 3 on are not saved" in site.save()
+        assert "open transaction" in site.save("--fail-on-gaps --timeout 2s", 4)
+        first, second = (json.loads(gzip.decompress(path.read_bytes())) for path in site.objects("points"))
+        assert first["held_back"] == second["held_back"]
+        assert overdue_partitions([first, second], site.points()[0]["time_ms"]) == [f"{site.topic}:0"]
+        assert overdue_partitions([first, second], first["held_back"][0]["since_ms"]) == []
         assert "open transaction" in site.run(f"topic delete {site.topic} -y --timeout 3s", 1)
         producer.commit()
+    commit(site.bootstrap, site.topic, site.topic, 1)
     site.run(f"topic delete {site.topic} -y")
-    site.restore()
+    assert "exactly-once" in site.restore()
     assert site.values() == "abcx"
 
 
