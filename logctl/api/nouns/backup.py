@@ -50,7 +50,8 @@ class BackupCommands(Commands):
             store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
-            max_age: Also fail if the last complete point, or that of a regularly saved topic, is older, such as 2h.
+            max_age: Also fail if the last complete point, or the end of a regularly saved partition, is older, such as
+                2h.
         """
         return self._read("backup verify", locals())
 
@@ -60,8 +61,10 @@ class BackupCommands(Commands):
         store: str | None = None,
         store_config: Settings = OMITTED,
         topic: Names = OMITTED,
+        exclude: Names = OMITTED,
         full: bool = False,
         no_schemas: bool = False,
+        fail_on_gaps: bool = False,
     ) -> Plan:
         """Add a point to a store: committed records, topic settings, group offsets, ACLs, quotas and schemas.
 
@@ -72,8 +75,11 @@ class BackupCommands(Commands):
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             topic: A topic name or shell pattern. Default: all topics.
+            exclude: Leave out the topics that match this name or shell pattern.
             full: Fetch all records again, and share no object with earlier points.
             no_schemas: Leave out the schemas of the schema registry.
+            fail_on_gaps: Exit with 4 if records expired unsaved, a topic or log was replaced, or a transaction outlasts
+                --timeout.
         """
         return self._change("backup create", locals())
 
@@ -83,8 +89,10 @@ class BackupCommands(Commands):
         store: str | None = None,
         store_config: Settings = OMITTED,
         topic: Names = OMITTED,
+        exclude: Names = OMITTED,
         until: Time = OMITTED,
         point: str = OMITTED,
+        end_offset: Settings = OMITTED,
         as_: str | None = None,
         replication_factor: int | None = None,
         config: Settings = OMITTED,
@@ -103,8 +111,10 @@ class BackupCommands(Commands):
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             topic: A topic name or shell pattern. Default: all topics.
+            exclude: Leave out the topics that match this name or shell pattern.
             until: Restore the state at this time, such as 2026-01-31T12:00:00Z or '2h ago'.
             point: Ignore the points after this point, and other clusters.
+            end_offset: End a partition of the one selected topic before this saved offset, in place of --until.
             as_: A new name for the one selected topic.
             replication_factor: Replicas per partition. Default: as saved, at most the number of brokers.
             config: A topic setting in place of the saved value; an empty value drops the setting.
