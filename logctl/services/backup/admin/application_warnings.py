@@ -13,7 +13,7 @@ from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.selection import select_topic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.sql.admin.definitions.store import read_definitions
-from logctl.services.sql.admin.queries.recomputing import recomputing_commands
+from logctl.services.sql.admin.queries.recomputing import recomputing_steps
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
 from logctl.wire.primitives import uuid_text
 
@@ -56,7 +56,7 @@ def _query_warnings(session: Session, store: BackupStore, topics: Mapping[str, S
         }
         changed |= {name for query in queries for name, known in query.topic_ids.items() if ids.get(name) != known}
     if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
-        commands = ", ".join(f"`{command}`" for command in recomputing_commands(failing, queries))
+        commands = ", ".join(recomputing_steps(failing, queries))
         yield (
             f"these SQL queries will fail, because a query cannot continue on a restored topic: "
             f"{', '.join(query.id for query in failing)}. To compute their results again without doubling any, run "

@@ -7,15 +7,18 @@ from collections.abc import Iterator, Sequence
 from logctl.services.sql.model.definitions import QueryDefinition
 
 
-def recomputing_commands(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:
-    """Yield the commands for the failed queries, and for all queries that read or write an emptied result topic."""
+def recomputing_steps(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:
+    """Yield the steps for the failed queries, and for all queries that read or write an emptied result topic."""
     affected = list(failed)
     for query in affected:  # which grows meanwhile
         users = (other for other in queries if query.sink.topic in (*other.input_topics, other.sink.topic))
         affected += [other for other in users if other not in affected]
-    if pausable := [query.id for query in affected if query.engine == "logctl"]:
-        yield f"logctl sql query pause {' '.join(pausable)}"
+    pausable = [query for query in affected if query.engine == "logctl"]
+    if pausable:
+        yield f"`logctl sql query pause {' '.join(query.id for query in pausable)}`"
+        yield "`logctl sql query list` until they have stopped"
     for topic in dict.fromkeys(query.sink.topic for query in affected):
-        yield f"logctl topic trim {topic} --to-latest"
-    for query in affected:
-        yield f"logctl sql query restart {query.id} --from earliest"
+        yield f"`logctl topic trim {topic} --to-latest`"
+    jobs = [query for query in reversed(affected) if query not in pausable]
+    for query in (*jobs, *pausable):  # a Flink job still runs, and must end before its input is written again
+        yield f"`logctl sql query restart {query.id} --from earliest`"
