@@ -66,7 +66,7 @@ def namesake_warnings(store: BackupStore, points: Sequence[Point], source: Topic
     last_points = {point["topics"][name]: point for point in points if name in point["topics"]}
     del last_points[taken["topics"][name]]
     for point in last_points.values():
-        advice = f"restore that topic with `logctl backup restore --topic {name} --point {point['id']}`"
+        advice = f"if you need that topic, run `logctl backup restore --topic {name} --point {point['id']}`"
         if name in point["unfinished"]:
             yield f"the store also has an unfinished restore of topic {name}; {advice}"
             continue
