@@ -10,6 +10,9 @@ from __future__ import annotations
 from typing import Final
 
 MARKER_SETTING: Final = "flush.ms"
-MARKER_VALUES: Final = range(81 * 10**17, 85 * 10**17)
+MARKER_VALUES: Final = range(81 * 10**17, 87 * 10**17)
+DRAINING_VALUES: Final = range(85 * 10**17, 87 * 10**17)
+"""The first phase of closing a used topic. Coordinators let no further transaction join a marked topic, and in this
+phase leaders still accept the transactions that have joined, which could otherwise end only by their timeout."""
 RESTORE_EPOCH: Final = -0x52535452
 """The partition leader epoch in a restore's batches. Other producers send -1 or 0, and the leader overwrites it."""

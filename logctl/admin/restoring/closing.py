@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.restoring.marker import SEAL_SETTINGS, Purpose, marked, marker_of
+from logctl.admin.restoring.marker import SEAL_SETTINGS, Closure, Purpose, marked, marker_of
 from logctl.admin.restoring.target import awaited_topic
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides
@@ -23,6 +23,7 @@ FAILED: Final = "producers get MESSAGE_TOO_LARGE, and their writes fail"
 
 _QUIET_S: Final = 0.25
 """A leader shows a setting just before it applies the setting, and its last batches have yet to be replicated."""
+_SILENT_ROUNDS: Final = 8
 _TRANSACTION_S: Final = 75.0
 """The default transaction timeout of clients, and the time in which a coordinator notices it."""
 
@@ -34,14 +35,22 @@ def may_mark(cluster: Cluster, name: str, deadline: Deadline) -> bool:
 
 
 def shut_out_producers(cluster: Cluster, name: str, purpose: Purpose, deadline: Deadline) -> None:
-    """Make every leader refuse all producers: by the marker if the brokers honour it, and otherwise by a seal."""
+    """Make every leader refuse all producers, and wait until the topic's records are final. The topic is sealed unless
+    the brokers honour the marker. Raises LogctlError."""
     topic = awaited_topic(cluster, name, deadline)
-    is_sealed = not honour_closed_topics(cluster, deadline)
-    replace_settings(cluster, topic, marked(topic.configs or {}, purpose, is_sealed=is_sealed), deadline)
+    marker = marker_of(topic.configs or {})
+    phases: tuple[Closure, ...] = ("sealed",)
+    if honour_closed_topics(cluster, deadline):
+        phases = ("closed",) if marker and marker.closure != "draining" else ("draining", "closed")
+    for closure in phases:
+        configs = marked(topic.configs or {}, purpose, closure)
+        replace_settings(cluster, topic, configs, deadline)
+        topic = topic._replace(configs=configs)
+        await_last_records(cluster, topic, deadline)
 
 
 def replace_settings(cluster: Cluster, topic: Topic, wanted: Mapping[str, str], deadline: Deadline) -> None:
-    """Give a topic exactly these settings, and wait until all its leaders show the marker and the seal as wanted."""
+    """Give a topic exactly these settings, and wait until the brokers show the marker and the seal as wanted."""
     present, entity = topic.configs or {}, Entity("topic", topic.name)
     changes = {name: wanted.get(name) for name in {*present, *wanted} if wanted.get(name) != present.get(name)}
     deadline.renew()
@@ -54,10 +63,10 @@ def replace_settings(cluster: Cluster, topic: Topic, wanted: Mapping[str, str], 
 
     def is_shown() -> bool:
         cluster.refresh(deadline, [topic.name])
-        leaders = cluster.by_leader(places_of(topic)).keys() & cluster.brokers.keys()
-        answers, missing = cluster.scatter(dict.fromkeys(leaders, request), deadline.at_most(5.0))
+        answers, missing = cluster.scatter(dict.fromkeys(cluster.brokers, request), deadline.at_most(2.0))
         shown = [topic_overrides(answer.results[0].configs) for answer in answers.values()]
-        return not missing and all(marker_of(configs) == marker_of(wanted) for configs in shown)
+        leaders = cluster.by_leader(places_of(topic))
+        return leaders.keys().isdisjoint(missing) and all(marker_of(configs) == marker_of(wanted) for configs in shown)
 
     wait_for(is_shown, f"the leaders of topic {topic.name} did not show its new settings", deadline)
 
@@ -72,7 +81,7 @@ def await_last_records(cluster: Cluster, topic: Topic, deadline: Deadline) -> No
         deadline.pause(_QUIET_S)
         return stable == list_offsets(cluster, latest, False, deadline)
 
-    if not (is_quiet() or is_quiet()):
+    if not any(is_quiet() for _ in range(_SILENT_ROUNDS)):
         cluster.warn_operator(f"waiting up to {patience.timeout_s:.0f} s for open transactions in topic {topic.name}")
         hint = "`logctl txn list` shows the open transactions; repeat the command when they have ended"
         wait_for(is_quiet, f"the transactions in topic {topic.name} did not end", patience, hint)

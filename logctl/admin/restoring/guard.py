@@ -107,6 +107,11 @@ class RestoreGuard:
         self._deny()
         return self._closed_settings(configs)
 
+    def resume(self) -> None:
+        """End the transaction of a stopped run, for a caller that reads the topic before `close` or `seal`."""
+        self._note_marker()
+        self._take_over()
+
     def close(self, changes: Mapping[str, str | None] | None = None) -> None:
         """Let only the restore write: lift a seal, and make these changes to the settings in the same request. Read
         the topic's end offsets only afterwards. Raises OtherProducer if a producer is seen to write all the same."""
@@ -115,21 +120,22 @@ class RestoreGuard:
         self._take_over()
         replace_settings(cluster, topic, self._closed_settings(_changed(topic, changes)), deadline)
         self._is_closed |= self.protection.by_brokers
-        ends = list_offsets(cluster, dict.fromkeys(places_of(topic), LATEST), False, deadline)
+        latest = dict.fromkeys(places_of(topic), LATEST)
         if not self.protection.by_brokers:
+            stable = list_offsets(cluster, latest, True, deadline)
             deadline.pause(_WATCH_S)
-            refuse_new_records(cluster, ends, deadline)
-        elif any(ends.values()) or not marker_of(topic.configs or {}):
+            refuse_new_records(cluster, stable, deadline)
+        elif not marker_of(topic.configs or {}) or any(list_offsets(cluster, latest, False, deadline).values()):
             await_last_records(cluster, topic, deadline)
 
     def seal(self) -> None:
         """Keep every other producer out until `close` or `open`, and wait until the topic's records are final."""
-        topic = self._topic()
         self._deny()
-        self._take_over()
-        shut_out_producers(self._cluster, self._name, "restore", self._deadline)
-        self._is_closed = True
-        await_last_records(self._cluster, topic, self._deadline)
+        self.resume()
+        try:
+            shut_out_producers(self._cluster, self._name, "restore", self._deadline)
+        finally:
+            self._note_marker()
 
     def appender(self, number: int, producer: tuple[int, int], end_offset: int) -> PartitionAppender:
         """Return the appender for a partition that ends at this offset. Flush it before the next appender is used."""
@@ -163,6 +169,9 @@ class RestoreGuard:
             error.hint = f"{error.hint}; {state}" if error.hint else state
         return error
 
+    def _note_marker(self) -> None:
+        self._is_closed |= marker_of(self._topic().configs or {}) is not None
+
     def _topic(self) -> Topic:
         return awaited_topic(self._cluster, self._name, self._deadline)
 
@@ -177,7 +186,7 @@ class RestoreGuard:
         except (AccessDenied, NotOffered, OperationFailed) as error:
             self._cluster.warn_operator(f"{error.message}; a write of another producer stops the restore")
             self.protection = self.protection._replace(denied=())
-        self._is_closed = bool(self.protection.denied)
+        self._is_closed |= bool(self.protection.denied)
 
     def _take_over(self) -> None:
         if self._transaction or not self.protection.by_transactions:

@@ -13,16 +13,19 @@ from logctl.common.errors import Unsupported
 from logctl.wire.closed_topics import MARKER_SETTING, MARKER_VALUES
 
 Purpose = Literal["restore", "deletion"]
+Closure = Literal["closed", "sealed", "draining"]
 
 SEAL_SETTINGS: Final = {"max.message.bytes": "78", "compression.type": "gzip"}
 """A transaction marker has 78 bytes and must pass, or Apache Kafka could not end the transaction. Brokers compress no
 marker, and every batch of records is larger than that with gzip."""
 
-_KINDS: Final[tuple[tuple[Purpose, bool], ...]] = (
-    ("restore", False),
-    ("restore", True),
-    ("deletion", False),
-    ("deletion", True),
+_KINDS: Final[tuple[tuple[Purpose, Closure], ...]] = (
+    ("restore", "closed"),
+    ("restore", "sealed"),
+    ("deletion", "closed"),
+    ("deletion", "sealed"),
+    ("restore", "draining"),
+    ("deletion", "draining"),
 )
 _CODECS: Final = (None, "producer", "uncompressed", "gzip", "snappy", "lz4", "zstd")
 _NEVER: Final = str((1 << 63) - 1)
@@ -33,7 +36,7 @@ class Marker(NamedTuple):
     """`own`: the topic's own value of each replaced setting, or None if the topic inherits the setting."""
 
     purpose: Purpose
-    is_sealed: bool
+    closure: Closure
     own: Mapping[str, str | None]
 
 
@@ -42,13 +45,13 @@ def marker_of(configs: Mapping[str, str]) -> Marker | None:
     digits = configs.get(MARKER_SETTING, "")
     if len(digits) != 19 or not digits.isdecimal() or int(digits) not in MARKER_VALUES:
         return None
-    purpose, is_sealed = _KINDS[int(digits[1]) - 1]
+    purpose, closure = _KINDS[int(digits[1]) - 1]
     codec, size, flush = int(digits[2]), int(digits[3:13]), int(digits[13:])
     own = {MARKER_SETTING: _NEVER if flush == _NEVER_CODE else _decoded(flush)}
-    if is_sealed:
+    if closure == "sealed":
         earlier = {"max.message.bytes": _decoded(size), "compression.type": dict(enumerate(_CODECS)).get(codec)}
         own |= {name: value for name, value in earlier.items() if configs.get(name) == SEAL_SETTINGS[name]}
-    return Marker(purpose, is_sealed, own)
+    return Marker(purpose, closure, own)
 
 
 def unmarking(configs: Mapping[str, str]) -> Mapping[str, str | None]:
@@ -61,15 +64,15 @@ def unmarked(configs: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in {**configs, **unmarking(configs)}.items() if value is not None}
 
 
-def marked(configs: Mapping[str, str], purpose: Purpose, *, is_sealed: bool = False) -> dict[str, str]:
+def marked(configs: Mapping[str, str], purpose: Purpose, closure: Closure = "closed") -> dict[str, str]:
     """Return a topic's settings with a marker. Raises Unsupported if the marker cannot keep the topic's own values."""
-    own = unmarked(configs)
+    own, is_sealed = unmarked(configs), closure == "sealed"
     replaced = own if is_sealed else {}
     flush, codec = own.get(MARKER_SETTING), replaced.get("compression.type")
     if codec not in _CODECS or (flush != _NEVER and _encoded(flush) >= _NEVER_CODE):
         name = MARKER_SETTING if codec in _CODECS else "compression.type"
         raise Unsupported(f"a topic with {name}={own[name]} cannot be closed to producers", f"unset {name} first")
-    kind, size = _KINDS.index((purpose, is_sealed)) + 1, _encoded(replaced.get("max.message.bytes"))
+    kind, size = _KINDS.index((purpose, closure)) + 1, _encoded(replaced.get("max.message.bytes"))
     digits = f"8{kind}{_CODECS.index(codec)}{size:010}{_NEVER_CODE if flush == _NEVER else _encoded(flush):06}"
     return {**own, **(SEAL_SETTINGS if is_sealed else {}), MARKER_SETTING: digits}
 

@@ -58,7 +58,7 @@ def new_producer(cluster: Cluster, deadline: Deadline) -> tuple[int, int]:
 class PartitionAppender(BatchSender[EncodedBatch]):
     """`end_offset`: behind the last acknowledged batch or commit. `is_closed`: the brokers keep other producers out.
 
-    `append` and `flush` raise OtherProducer. The deadline is renewed for each wait.
+    `count`: the acknowledged records. `append` and `flush` raise OtherProducer. The deadline is renewed for each wait.
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         self.end_offset = end_offset
         self._transaction, self._is_closed = transaction, is_closed
         self._has_begun = False
-        self._count = 0
+        self.count = 0
         self._runs = [(0, end_offset)]
         """Index and offset of the first record of each run of consecutive offsets."""
         self._where = partition_text(place)
@@ -107,7 +107,7 @@ class PartitionAppender(BatchSender[EncodedBatch]):
 
     def offset_of(self, index: int) -> int:
         """Return the offset of the appended record with this index, from 0, or else the end. Call `flush` first."""
-        if index >= self._count:
+        if index >= self.count:
             return self.end_offset
         first, offset = self._runs[bisect_right(self._runs, index, key=lambda run: run[0]) - 1]
         return offset + index - first
@@ -184,9 +184,9 @@ class PartitionAppender(BatchSender[EncodedBatch]):
                 effect = "the restore has aborted its transaction, whose records only read_uncommitted consumers see"
             raise OtherProducer(f"{error.message}; {effect}", error.hint) from None
         first, first_offset = self._runs[-1]
-        if offset - first_offset != self._count - first:
-            self._runs.append((self._count, offset))
-        self._count += appended.batch.count
+        if offset - first_offset != self.count - first:
+            self._runs.append((self.count, offset))
+        self.count += appended.batch.count
         self.end_offset = offset + appended.batch.count
 
     def _end_has_changed(self) -> OperationFailed:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final
 
-from logctl.wire.closed_topics import MARKER_VALUES
+from logctl.wire.closed_topics import DRAINING_VALUES, MARKER_VALUES
 
 FOREVER_MS: Final = (1 << 63) - 1
 """Apache's default for times that never come."""
@@ -65,6 +65,11 @@ class LogConfig:
     def is_closed(self) -> bool:
         """Whether a restore or a deletion has closed the topic to producers."""
         return self.flush_ms in MARKER_VALUES
+
+    @property
+    def is_draining(self) -> bool:
+        """Whether a closed topic still accepts the batches of transactions."""
+        return self.flush_ms in DRAINING_VALUES
 
     @property
     def compacts(self) -> bool:

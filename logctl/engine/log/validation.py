@@ -60,7 +60,10 @@ def check_open(header: BatchHeader, config: LogConfig, producers: ProducerStates
     if header.leader_epoch == RESTORE_EPOCH:
         if not config.is_closed:
             raise WireError(errors.POLICY_VIOLATION, "The topic was reopened to producers during its restore")
-    elif config.is_closed and not producers.has_begun(
+        return
+    if not config.is_closed or (config.is_draining and header.is_transactional):
+        return
+    if not producers.has_begun(
         header.producer_id, header.producer_epoch, header.base_sequence, header.last_offset_delta
     ):
         raise WireError(errors.NOT_ENOUGH_REPLICAS, "The topic is closed to producers during its restore or deletion")

@@ -20,6 +20,8 @@ from logctl.engine.broker.request import VERIFICATION_LANE
 from logctl.engine.broker.transactions.shard import ProducerIdentity
 from logctl.engine.broker.transactions.transaction import EPOCH_PER_TRANSACTION, Codes, TopicPartition, by_topic
 from logctl.wire import errors
+from logctl.wire.closed_topics import MARKER_SETTING
+from logctl.wire.errors import WireError
 from logctl.wire.messages.add_partitions_to_txn import (
     AddPartitionsToTxnRequest,
     AddPartitionsToTxnTopic,
@@ -156,9 +158,16 @@ def add_or_verify(
     def step(shard: Any, result: Any) -> Any:
         if version is None:
             return shard.partitions_of(producer)
+        closed = {topic for topic, _ in partitions if _is_closed(broker, topic)}
+        if closed and not closed <= {topic for topic, _ in shard.partitions_of(producer)}:
+            raise WireError(errors.COORDINATOR_LOAD_IN_PROGRESS)  # which every client retries
         return shard.add_partitions(result, producer, partitions, version)
 
     broker.transactions.submit(producer.transactional_id, step, respond, broker.clock())
+
+
+def _is_closed(broker: Broker, topic: str) -> bool:
+    return MARKER_SETTING in broker.image.topic_configs(topic) and broker.replicas.config_of(topic).is_closed
 
 
 def _version(check: _Check) -> int | None:
