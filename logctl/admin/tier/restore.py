@@ -9,6 +9,8 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.restoring.guard import Protection, choose_protection
+from logctl.admin.restoring.marker import marked
 from logctl.admin.restoring.target import (
     KEPT_SETTINGS,
     TargetRecords,
@@ -76,8 +78,10 @@ class RestoreRequest(NamedTuple):
             message = f"--partitions is too low: topic {self.topic} has {needed} or more partitions in the remote store"
             raise UsageError(message, f"give --partitions {needed}")
         topic = observe(session, self.create.wants()).topics.get(self.create.name)
+        protection = choose_protection(session.cluster, self.create.name, session.deadline)
         if topic is None:
-            return RestoreTopic(self, store.url, folder, selections, timestamp_settings(session, self.create.name))
+            times = timestamp_settings(session, self.create.name)
+            return RestoreTopic(self, store.url, folder, selections, protection, times)
         check_target(topic, folder, needed)
         by_number = {selection.number: selection for selection in selections}
         held = ranges(session.cluster, [(topic.name, one.number) for one in topic.partitions], False, session.deadline)
@@ -86,7 +90,7 @@ class RestoreRequest(NamedTuple):
             if end and not RestoreCheckpoint(topic.topic_id, selection).load().ranges:
                 self._compare_start(session, store, selection, end)
         session.deadline.renew()
-        return RestoreTopic(self, store.url, folder, selections, {}, sum(end for _, end in held.values()))
+        return RestoreTopic(self, store.url, folder, selections, protection, {}, sum(end for _, end in held.values()))
 
     def _select(self, session: Session, store: ObjectStore, folder: str) -> list[PartitionSelection]:
         names = [segment_name(f"{key}.") for key in self.last_segments]
@@ -134,7 +138,9 @@ class RestoreRequest(NamedTuple):
         first = next((batch for part in selection.ranges for batch in source.of(part)), None)
         if first is None:
             raise other_records(place, "the store has no records for this partition, so the partition must be empty")
-        TargetRecords(session.cluster, place, (0, min(end, first.header.count)), session.deadline).expect(first)
+        target = TargetRecords(session.cluster, place, (0, end), session.deadline)
+        if not target.is_exhausted:  # a stopped run's transaction may be open or aborted
+            target.expect(first)
 
 
 class RestoreTopic(NamedTuple):
@@ -144,6 +150,7 @@ class RestoreTopic(NamedTuple):
     shown_url: str
     folder: str
     selections: Sequence[PartitionSelection]
+    protection: Protection
     timestamp_settings: Mapping[str, str]
     found_records: int = 0
 
@@ -172,13 +179,13 @@ class RestoreTopic(NamedTuple):
         size = size_text(sum(one.size_bytes for one in used))
         sentence = f"copy the records of {segments} ({size}) from {self.folder} in {self.shown_url} to topic {name}"
         if self.found_records:
-            sentence += f", after the {counted(self.found_records, 'record')} that an earlier restore wrote"
+            sentence += f", after the {counted(self.found_records, 'offset')} that an earlier restore wrote"
         about = (resource, Resource("topic", name)) if creation.steps else (resource,)
         return Plan(
             f"restore topic {request.topic}" + (f" as {name}" if name != request.topic else ""),
             (*creation.changes, Change(resource, None, {BY_STEP: True})),
             (*creation.steps, Step(restore.name, sentence, arguments, about=about)),
-            warnings=(*creation.warnings, *self._warnings()),
+            warnings=(*creation.warnings, self.protection.sentence(name), *self._warnings()),
             cluster_id=snapshot.cluster_id,
             wants=self.wants(),
             summary=tuple(map(_partition_line, used)),
@@ -197,7 +204,12 @@ class RestoreTopic(NamedTuple):
         batches = batch_settings(largest)
         configs = {**KEPT_SETTINGS, **self.timestamp_settings, **batches, **asked.configs}
         partitions = asked.partitions or self.selections[-1].number + 1
-        return asked._replace(partitions=partitions, configs=configs).plan(snapshot)
+        plan = asked._replace(partitions=partitions, configs=configs).plan(snapshot)
+        if not self.protection.by_brokers:
+            return plan
+        [step] = plan.steps  # the marker is no part of the plan's result
+        closed = step._replace(arguments={**step.arguments, "configs": marked(configs, "restore")})
+        return plan._replace(steps=(closed,))
 
     def _warnings(self) -> Iterator[str]:
         yield (

@@ -12,6 +12,8 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
+from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import (
     KEPT_SETTINGS,
     TargetRecords,
@@ -27,6 +29,7 @@ from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
+from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed, StalePlan
 from logctl.tier.objects import topic_folder, topic_of_folder
@@ -101,20 +104,21 @@ class _RestoreRun:
 
     def events(self) -> RunningAction:
         resource = restored_resource(self._topic)
+        guard = RestoreGuard(self._cluster, self._topic, self._deadline)
         try:
-            sentence = yield from self._restore()
+            sentence = yield from self._restore(guard)
         except LogctlError as error:
-            if self._deadline.cancelled:
-                return {resource: Cancelled("the restore from remote storage was cancelled", _REPEAT_HINT)}
-            error.hint = error.hint or _REPEAT_HINT
-            return {resource: error}
+            failure = Cancelled("the restore from remote storage was cancelled") if self._deadline.cancelled else error
+            failure.hint = failure.hint or _REPEAT_HINT
+            return {resource: guard.stopped(failure)}
         finally:
             self._deadline.renew()
         outcomes = ExplainedOutcomes([resource])
         outcomes.sentences[resource], outcomes.seen[resource] = sentence, {BY_STEP: True}
         return outcomes
 
-    def _restore(self) -> Generator[Event, None, str]:
+    def _restore(self, guard: RestoreGuard) -> Generator[Event, None, str]:
+        guard.resume()
         selections = self._selections()
         self._total_bytes = sum(selection.size_bytes for selection in selections)
         ends = end_offsets(self._cluster, self._target(), self._deadline)
@@ -122,21 +126,31 @@ class _RestoreRun:
             if ends[number]:
                 detail = "the store has no records for this partition, so the partition must be empty"
                 raise other_records((self._topic, number), detail)
+        stable = ranges(self._cluster, [(self._topic, number) for number in ends], True, self._deadline)
+        ends = {number: min(end, stable[self._topic, number].end) for number, end in ends.items()}
         resumptions = {}
         for selection in selections:
             resumptions[selection.number] = yield from self._compare(selection, ends[selection.number])
-        found_records, expected = sum(ends.values()), dict(ends)
+        total = found = sum(resumption.position.records + resumption.written for resumption in resumptions.values())
+        guard.close()
         self._began_s, self._began_bytes = time.monotonic(), self._done_bytes
         for selection in selections:
-            expected[selection.number] = yield from self._write(selection, resumptions[selection.number])
+            number = selection.number
+            appender = yield from self._write(guard, selection, resumptions[number], ends[number])
+            total, ends[number] = total + appender.count, appender.end_offset
             self._done_partitions += 1
         topic_id = self._topic_id
-        if end_offsets(self._cluster, self._target(), self._deadline) != expected or self._topic_id != topic_id:
+        if (
+            end_offsets(self._cluster, self._target(), self._deadline).keys() != ends.keys()
+            or self._topic_id != topic_id
+        ):
             raise OperationFailed(
-                f"another client changed topic {self._topic} during the restore: its id or end offsets are unexpected",
+                f"another client changed topic {self._topic} during the restore: its id or partitions are unexpected",
                 "use --as NAME to restore the records into a topic that no producer writes to",
             )
-        return self._sentence(selections, sum(expected.values()), found_records)
+        refuse_new_records(self._cluster, {(self._topic, number): end for number, end in ends.items()}, self._deadline)
+        guard.open()
+        return self._sentence(selections, total, found)
 
     def _selections(self) -> list[PartitionSelection]:
         newest = {number: str(planned["newest"]) for number, planned in self._planned.items()}
@@ -168,42 +182,49 @@ class _RestoreRun:
         target = TargetRecords(self._cluster, place, (position.target_offset, end_offset), self._deadline)
         source = self._batches(selection)
         for part in selection.ranges[position.ranges :]:
-            done_bytes = self._done_bytes
+            done_bytes, written = self._done_bytes, 0
             for batch in () if target.is_exhausted else source.of(part):
                 target.expect(batch)
+                written += batch.header.count
                 yield from self._progress()
                 if target.is_exhausted:
                     break
             position = position._replace(producer=target.producer or position.producer)
             if target.is_exhausted:
                 self._done_bytes = done_bytes
-                return _Resumption(position, end_offset - position.target_offset)
-            position = position._replace(ranges=position.ranges + 1, target_offset=target.offset)
+                return _Resumption(position, written)
+            position = RestorePosition(
+                position.ranges + 1, target.offset, position.producer, position.records + written
+            )
         if not target.is_exhausted:
             detail = f"the partition ends at offset {end_offset}; the records to restore end at {target.offset}"
             raise other_records(place, detail)
         return _Resumption(position)
 
-    def _write(self, selection: PartitionSelection, resumption: _Resumption) -> Generator[Event, None, int]:
-        """Returns the end offset. No checkpoint lies behind skipped records, so that each run reports them."""
+    def _write(
+        self, guard: RestoreGuard, selection: PartitionSelection, resumption: _Resumption, end_offset: int
+    ) -> Generator[Event, None, PartitionAppender]:
+        """Write the rest of a partition. No checkpoint lies behind skipped records, so that each run reports them. With
+        transactions the only checkpoint is at the end, because each commit would shift the following offsets."""
         position, written = resumption
         checkpoint, source = RestoreCheckpoint(self._topic_id, selection), self._batches(selection)
         self._deadline.renew()
         producer = position.producer or new_producer(self._cluster, self._deadline)
         if not self._skipped or not position.ranges:
             checkpoint.save(position._replace(producer=producer))
-        place, saved_bytes = (self._topic, selection.number), self._done_bytes
-        appender = PartitionAppender(self._cluster, place, producer, position.target_offset + written, self._deadline)
+        appender, saved_bytes = guard.appender(selection.number, producer, end_offset), self._done_bytes
         for count, part in enumerate(selection.ranges[position.ranges :], position.ranges + 1):
             for batch in _behind(source.of(part), written if count == position.ranges + 1 else 0):
                 appender.append(batch)
                 yield from self._progress()
-            if self._done_bytes - saved_bytes >= _CHECKPOINT_BYTES or count == len(selection.ranges):
+            is_due = self._done_bytes - saved_bytes >= _CHECKPOINT_BYTES and not guard.protection.by_transactions
+            if is_due or count == len(selection.ranges):
                 appender.flush()
                 saved_bytes = self._done_bytes
                 if not self._skipped:
-                    checkpoint.save(RestorePosition(count, appender.end_offset, producer))
-        return appender.end_offset
+                    records = position.records + written + appender.count
+                    checkpoint.save(RestorePosition(count, appender.end_offset, producer, records))
+        return appender
 
     def _skip(self, sentence: str) -> None:
         self._skipped[sentence] = None

@@ -17,11 +17,12 @@ from logctl.wire.primitives import uuid_text
 
 
 class RestorePosition(NamedTuple):
-    """The first `ranges` of a selection are the records below `target_offset`."""
+    """The first `ranges` of a selection are the `records` below `target_offset`."""
 
     ranges: int = 0
     target_offset: int = 0
     producer: tuple[int, int] | None = None
+    records: int = 0
 
 
 class RestoreCheckpoint:
@@ -40,7 +41,8 @@ class RestoreCheckpoint:
             count = ends.index(saved["after"][1]) + 1 if saved["after"] else 0
             if saved["after"] != self._after(count):
                 return RestorePosition(producer=(producer_id, epoch))
-            return RestorePosition(count, max(int(saved["target_offset"]), 0), (producer_id, epoch))
+            offset = max(int(saved["target_offset"]), 0)
+            return RestorePosition(count, offset, (producer_id, epoch), int(saved.get("records", offset)))
         except (OSError, ValueError, LookupError, TypeError):
             return RestorePosition()
 

@@ -324,7 +324,7 @@ def test_an_interrupted_restore_continues_without_duplicates(
     line, append = f"tier restore {way} --tier {made.root}", PartitionAppender.append
 
     def failing(appender: PartitionAppender, batch: object) -> None:
-        if appender.end_offset == 1000:
+        if batch.header.base_offset == 1000:
             raise OperationFailed("the test stops the restore")
         append(appender, batch)
 
@@ -348,7 +348,7 @@ def test_a_restore_that_was_killed_continues(logctl: TierCommands, address: str,
         "from logctl.admin.restoring.writer import PartitionAppender as Appender\n"
         "from logctl.cli.main import main\n"
         "append = Appender.append\n"
-        "Appender.append = lambda it, batch: os.kill(os.getpid(), 9) if it.end_offset == 700 else append(it, batch)\n"
+        "Appender.append = lambda it, batch: os.kill(os.getpid(), 9) if it.end_offset >= 600 else append(it, batch)\n"
         "main(sys.argv[1:])"
     )
     env = {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
