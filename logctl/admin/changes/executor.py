@@ -44,6 +44,7 @@ from logctl.admin.changes.events import (
     Outcomes,
     PlanBegun,
     Remains,
+    RunningAction,
     StepLeftOut,
     StepStarted,
     Unwritten,
@@ -378,14 +379,18 @@ class _Run:
                 left_out = StepLeftOut(f"the plan step was not started: {step.sentence}: {reason}")
                 yield self._note_failure(resource, reason if reason is self._halt else left_out)
 
+    def _run_action(self, step: Step) -> RunningAction:
+        done = action_named(step.action)(self._session, step.arguments, False)
+        return (yield from done) if isinstance(done, Generator) else done
+
     def _take(self, number: int, step: Step) -> Iterator[Event]:
         resources = about(self._plan, step)
         try:
+            running = self._run_action(step)
             if SAVE_FIRST in step.arguments:
                 for backup in hooks(lambda plugin: plugin.deletion_backup, DeletionBackup):
-                    yield from backup.save(self._session, step.arguments[SAVE_FIRST])
-            done = action_named(step.action)(self._session, step.arguments, False)
-            outcomes = (yield from done) if isinstance(done, Generator) else done
+                    running = backup.save(self._session, step.arguments[SAVE_FIRST], running)
+            outcomes = yield from running
         except DeadlineExceeded as lost:
             self._doubt = lost
             self._doubtful.update(resources)

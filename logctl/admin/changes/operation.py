@@ -7,7 +7,7 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
 
@@ -19,7 +19,7 @@ from logctl.common.errors import UsageError
 from logctl.security.secrets import concealed
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.events import Event
+    from logctl.admin.changes.events import RunningAction
 
 __all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 
@@ -155,8 +155,8 @@ class DeletionBackup(NamedTuple):
 
     amend_plan: Callable[[Plan, Session], Plan]
     """Adds SAVE_FIRST to the steps that delete records."""
-    save: Callable[[Session, Any], Iterable[Event]]
-    """Runs with the value of SAVE_FIRST before such a step, which is not sent after an error."""
+    save: Callable[[Session, Any, RunningAction], RunningAction]
+    """Saves with the value of SAVE_FIRST, and then runs the given step, unless the saving fails."""
     restore_hint: Callable[[Sequence[Any]], str]
     """Says from the values of SAVE_FIRST how to get the records back, for a refused undo."""
 

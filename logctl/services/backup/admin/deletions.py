@@ -9,29 +9,51 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final, TypedDict
+from typing import Final, NotRequired, TypedDict
 
-from logctl.admin.changes.events import Event
+from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
-from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.restoring.closing import (
+    FAILED,
+    RETRIED,
+    may_mark,
+    replace_settings,
+    shut_out_producers,
+)
+from logctl.admin.restoring.marker import marker_of, unmarked
+from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.wording import listed
+from logctl.client.admin.builds import honour_closed_topics
+from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
-from logctl.common.errors import Cancelled, LogctlError, NotFound, OperationFailed
+from logctl.common.errors import (
+    AccessDenied,
+    Cancelled,
+    DeadlineExceeded,
+    LogctlError,
+    NotFound,
+    OperationFailed,
+    Unsupported,
+)
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
 _WITHOUT: Final = "to delete without a backup, set LOGCTL_BACKUP=off for the command"
+_REOPEN_S: Final = 10.0
+_LOST: Final = "records that arrive after the last save are lost"
 
 
 class SavedDeletion(TypedDict):
     store: StoreLocation
     name: str
     label: str
+    closes: NotRequired[bool]  # the topic is closed to producers before the last save
 
 
 def _is_switched_off() -> bool:
@@ -65,44 +87,110 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         measured = topic_sizes(session.cluster, TopicSelection(names, missing_ok=True), session.deadline)
         sizes = {topic.name: size_text(topic.total_bytes) for topic in measured.topics if topic.total_bytes is not None}
 
+    closable: dict[str, bool] = {}
+
     def saving(step: Step) -> Step:
         name = _deleted_topic(step)
         if not name or (name in topics and topics[name].internal):
             return step
         saved = SavedDeletion(store=location, name=name, label=os.urandom(8).hex())
         undo = Undo(_UNDELETE, f"restore topic {name} with its records and groups from {url}", saved)
+        if step.action == "topic.delete":
+            closable[name] = may_mark(session.cluster, name, session.deadline)
+            saved = {**saved, "closes": closable[name]}
         return step._replace(
             sentence=f"save topic {name} ({sizes.get(name, 'size unknown')}) in {url}, then {step.sentence}",
             arguments={**step.arguments, SAVE_FIRST: saved},
             undo=undo if step.action == "topic.delete" else None,
         )
 
-    return plan._replace(steps=tuple(map(saving, plan.steps)))
+    steps = tuple(map(saving, plan.steps))
+    return plan._replace(steps=steps, warnings=(*plan.warnings, *_closing_warnings(session, closable)))
 
 
-def save_first(session: Session, saved: SavedDeletion) -> Iterator[Event]:
-    """Save the topic. Raises OperationFailed unless the store then has its records and groups."""
-    from logctl.services.backup.admin.create import CreateArguments, PointRun
+def _closing_warnings(session: Session, closable: dict[str, bool]) -> Iterator[str]:
+    if names := [name for name in closable if closable[name]]:
+        effect = RETRIED if honour_closed_topics(session.cluster, session.deadline) else FAILED
+        yield f"writes to {listed(names)} are refused from the last save on, so that no record is lost: {effect}"
+    if names := [name for name in closable if not closable[name]]:
+        yield f"stop the producers of {listed(names)}: this user may not set flush.ms to keep them out, so {_LOST}"
 
+
+def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) -> RunningAction:
+    """Save the topic, and then run its deletion or trim. Raises OperationFailed unless the store has its records and
+    groups. A closed topic is reopened unless it may have been deleted."""
     if _is_switched_off():
         session.front_end.warn(_SWITCHED_OFF)
-        return
-    name = saved["name"]
-    arguments = CreateArguments(store=saved["store"], topics=[name], full=False, schemas=False)
+        return (yield from deletion)
+    saving, may_be_deleted = _Saving(session, saved), False
     try:
-        for is_first in (True, False):  # the second, short run saves what was written during the first
-            run = PointRun(session, arguments, saved["label"], rereads=is_first)
-            point = yield from run.events()
-            now = ranges(session.cluster, run.ranges, False, session.deadline)
-            if all(now[place].end <= end for place, (_, end) in run.ranges.items()):
-                break
-        else:
-            session.front_end.warn(f"producers still write to topic {name}; their last records are not in the backup")
-    except Cancelled:
+        yield from saving.events()
+        outcomes = yield from deletion
+        may_be_deleted = not any(outcomes.values())
+    except DeadlineExceeded:
+        may_be_deleted = True
         raise
-    except LogctlError as error:
-        raise _not_saved(error) from error
-    session.front_end.note(f"saved topic {name} in backup point {point['id']}")
+    finally:
+        if not may_be_deleted:
+            saving.reopen()
+    return outcomes
+
+
+class _Saving:
+    """Saves a topic while producers write, closes the topic, and saves what they have written meanwhile."""
+
+    def __init__(self, session: Session, saved: SavedDeletion) -> None:
+        self._session, self._saved, self._name = session, saved, saved["name"]
+        self._before_closing: Topic | None = None
+
+    def events(self) -> Iterator[Event]:
+        from logctl.services.backup.admin.create import CreateArguments, PointRun
+
+        session, saved, name = self._session, self._saved, self._name
+        arguments = CreateArguments(store=saved["store"], topics=[name], full=False, schemas=False)
+        try:
+            for is_first in (True, False):
+                run = PointRun(session, arguments, saved["label"], rereads=is_first)
+                point = yield from run.events()
+                if is_first and saved.get("closes"):
+                    self._close()
+                now = ranges(session.cluster, run.ranges, False, session.deadline)
+                if all(now[place].end <= end for place, (_, end) in run.ranges.items()):
+                    break
+            else:
+                session.front_end.warn(
+                    f"producers still write to topic {name}; their last records are not in the backup"
+                )
+        except Cancelled:
+            raise
+        except LogctlError as error:
+            raise _not_saved(error) from error
+        session.front_end.note(f"saved topic {name} in backup point {point['id']}")
+
+    def _close(self) -> None:
+        cluster, deadline = self._session.cluster, self._session.deadline
+        self._before_closing = awaited_topic(cluster, self._name, deadline)
+        try:
+            shut_out_producers(cluster, self._name, "deletion", deadline)
+        except (AccessDenied, Unsupported) as error:
+            self._session.front_end.warn(f"{error.message}; {_LOST}")
+
+    def reopen(self) -> None:
+        """Take the closing back. A topic that a restore had closed before stays closed."""
+        if self._before_closing is None:
+            return
+        cluster, deadline, before = self._session.cluster, Deadline(_REOPEN_S), self._before_closing.configs or {}
+        is_restore = (marker := marker_of(before)) and marker.purpose == "restore"
+        try:
+            topic = observe_topics(cluster, SnapshotRequest((self._name,), configs=True), deadline).topics.get(
+                self._name
+            )
+            if topic and topic.topic_id == self._before_closing.topic_id:
+                replace_settings(cluster, topic, before if is_restore else unmarked(topic.configs or {}), deadline)
+        except LogctlError as error:
+            self._session.front_end.warn(
+                f"topic {self._name} may still be closed to producers: {error.message}; run `logctl cluster health`"
+            )
 
 
 def _not_saved(error: LogctlError) -> OperationFailed:

@@ -12,6 +12,8 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import list_quotas
+from logctl.admin.restoring.denials import temporary_rules
+from logctl.admin.restoring.marker import unmarked
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
@@ -76,7 +78,7 @@ class BackupSource:
         if any(partition.leader is None for partition in topic.partitions):
             self.give_up(topic.name, "a partition has no leader")
             return
-        values = settings.values
+        values = unmarked(settings.values)
         if has_interim_settings(values):
             self.unfinished.append(topic.name)
             self.warnings.append(
@@ -150,7 +152,9 @@ class BackupSource:
     def add_parts(self, index: PointIndex, *, with_schemas: bool) -> None:
         """Add ACLs, quotas and schemas. Call this after `read_ranges`, so that each record's schema is included."""
         with self._optional("ACLs"):
-            index["acls"] = [rule._asdict() for rule in list_rules(self._cluster, Filter(), self._deadline)]
+            rules = list_rules(self._cluster, Filter(), self._deadline)
+            temporary = temporary_rules(rules)
+            index["acls"] = [rule._asdict() for rule in rules if rule not in temporary]
         with self._optional("quotas"):
             quotas = list_quotas(self._cluster, self._deadline)
             index["quotas"] = [{"entity": subject.entity(), "limits": limits} for subject, limits in quotas]
