@@ -1,0 +1,112 @@
+"""Topics that a stopped restore or deletion has left closed to producers, or with interim settings."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, read_remedy
+from logctl.admin.restoring.denials import temporary_rules, visible_rules
+from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, has_interim_settings
+from logctl.admin.restoring.marker import marker_of, unmarking
+from logctl.client.admin.configs import topic_configs, topic_overrides
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.wire.closed_topics import MARKER_SETTING
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.history import JournalledPlan
+
+_SIGNS: Final = (MARKER_SETTING, "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms")
+_ACTIONS: Final = {"restore": ("backup-topic.restore", "restore.copy"), "deletion": ("topic.delete",)}
+
+
+class ClosedTopic(NamedTuple):
+    """`denied`: the principals of the topic's temporary ACLs."""
+
+    name: str
+    configs: Mapping[str, str]
+    denied: Sequence[str] = ()
+
+    @property
+    def purpose(self) -> str:
+        return marker.purpose if (marker := marker_of(self.configs)) else "restore"
+
+
+def closed_topics(cluster: Cluster, names: Collection[str], deadline: Deadline) -> list[ClosedTopic]:
+    """Return those of the topics that have a marker or interim settings, and all topics with temporary ACLs."""
+
+    def own_settings(topics: Collection[str], settings: list[str] | None) -> dict[str, dict[str, str]]:
+        entries, _ = topic_configs(cluster, topics, deadline, settings)
+        return {topic: topic_overrides(configs) for topic, configs in entries.items()}
+
+    signs = own_settings(names, list(_SIGNS))
+    suspects = [name for name, own in signs.items() if marker_of(own) or INTERIM_TIMESTAMP_LIMIT in own.values()]
+    configs = {
+        name: own for name, own in own_settings(suspects, None).items() if marker_of(own) or has_interim_settings(own)
+    }
+    denied: dict[str, list[str]] = {}
+    for rule in temporary_rules(visible_rules(cluster, deadline)):
+        denied.setdefault(rule.resource_name, []).append(rule.principal)
+    return [ClosedTopic(name, configs.get(name, {}), denied.get(name, ())) for name in sorted({*configs, *denied})]
+
+
+def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) -> Cause | None:
+    """Return the cause with the ways out, or None if one of these plans is at work on the topic."""
+    plans = [record for record in records if _works_on(record, topic)]
+    if any(record.running for record in plans):
+        return None
+    purpose, remedies = topic.purpose, list(_ways_to_give_up(topic))
+    hints = [f"to finish the {purpose}, repeat its command"]
+    if not plans or plans[-1].outcome == "done":
+        hints.insert(0, f"check first that the {purpose} is not running on another machine")
+    elif not plans[-1].is_foreign:
+        remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", plans[-1].plan_id]))
+    if has_interim_settings(topic.configs):
+        hints.append("after giving up, set the topic's cleanup.policy and retention")
+    return cause(
+        "change-abandoned",
+        "warning",
+        f"topic {topic.name}",
+        f"The {purpose} of topic {topic.name} is unfinished",
+        "; ".join(_states(topic)),
+        hint="; ".join(hints),
+        remedies=remedies,
+        variant=purpose,
+    )
+
+
+def _works_on(record: JournalledPlan, topic: ClosedTopic) -> bool:
+    return any(
+        resource["name"] in (topic.name, f"of topic {topic.name}")
+        for step in record.document["steps"]
+        if step["action"] in _ACTIONS[topic.purpose]
+        for resource in step["about"]
+    )
+
+
+def _states(topic: ClosedTopic) -> Iterator[str]:
+    if marker := marker_of(topic.configs):
+        error = "MESSAGE_TOO_LARGE" if marker.closure == "sealed" else "NOT_ENOUGH_REPLICAS"
+        yield f"the topic is closed, and its producers get {error}"
+    if topic.denied:
+        yield "temporary ACLs deny writes to the topic"
+    if topic.purpose == "restore":
+        yield "records may be missing"
+    if has_interim_settings(topic.configs):
+        yield "interim settings keep records from expiring or being compacted"
+
+
+def _ways_to_give_up(topic: ClosedTopic) -> Iterator[Remedy]:
+    own = {name: None for name, value in topic.configs.items() if value == INTERIM_TIMESTAMP_LIMIT}
+    changes = {**own, **unmarking(topic.configs)}
+    values = {name: value for name, value in changes.items() if value is not None}
+    unset = sorted(changes.keys() - values.keys())
+    label = "give up, and reopen the topic" if marker_of(topic.configs) else "give up, and keep the topic as it is"
+    if values:
+        yield change_remedy(label, "config set", topic=[topic.name], settings=values, delete_config=unset)
+    elif unset:
+        yield change_remedy(label, "config unset", topic=[topic.name], settings=unset)
+    if topic.denied:
+        denials = {"deny_principal": list(topic.denied), "deny_host": ["*"], "operation": ["write"]}
+        yield change_remedy("give up, and remove the temporary ACLs", "acl revoke", topic=[topic.name], **denials)
