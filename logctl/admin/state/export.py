@@ -13,6 +13,9 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, declaration
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
+from logctl.admin.restoring.denials import temporary_rules
+from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.marker import unmarked
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
@@ -198,12 +201,19 @@ def _topics(
         if topic.unequal_replicas:
             cluster.warn_operator(f"{topic.unequal_replicas}; the lowest count is exported")
     temporary = read_temporary_settings(cluster)
-    return [topic_document(_with_own_settings(cluster, topic, temporary)) for topic in topics]
+    documents = [topic_document(_with_own_settings(cluster, topic, temporary)) for topic in topics]
+    for document in documents:
+        if has_interim_settings(document["configs"]):
+            del document["configs"]
+            cluster.warn_operator(
+                f"the settings of topic {document['name']} are not exported, because its restore is unfinished"
+            )
+    return documents
 
 
 def _with_own_settings(cluster: Cluster, topic: Topic, temporary: TemporarySettings) -> Topic:
     """Return the topic with the operator's values in place of temporary values, and warn of those."""
-    settings: dict[str, str | None] = dict(topic.configs or {})
+    settings: dict[str, str | None] = dict(unmarked(topic.configs or {}))
     for replaced in temporary.of(topic):
         settings |= replaced.own
         exported = "the journal's earlier values are exported" if replaced.plan_id else "these are not exported"
@@ -241,7 +251,8 @@ def _rules(
 ) -> list[dict[str, Any]]:
     rules = acls.list_rules(cluster, Filter(), deadline)
     _report_scope(cluster, scope, "acls", rules)
-    return [rule._asdict() for rule in rules if scope.covers("acls", rule)]
+    temporary = temporary_rules(rules)
+    return [rule._asdict() for rule in rules if rule not in temporary and scope.covers("acls", rule)]
 
 
 def _quotas(

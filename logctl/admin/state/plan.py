@@ -29,6 +29,9 @@ from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.quotas import quotas
+from logctl.admin.restoring.denials import temporary_rules
+from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.marker import marker_of
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
 from logctl.admin.state.replication import FactorChanges, has_other_factor
@@ -301,6 +304,12 @@ def _with_temporary_values(
     """Return the declaration with the temporary values of those settings that will be restored as declared."""
     if wanted.configs is None or not topic.configs:
         return wanted
+    if marker_of(topic.configs) or has_interim_settings(topic.configs):
+        part.unverified.append(
+            f"the settings of topic {topic.name} are neither checked nor applied, because its restore or deletion is "
+            "unfinished; see `logctl cluster health`"
+        )
+        return wanted._replace(configs=None)
     configs = dict(wanted.configs)
     for replaced in temporary.of(topic):
         if kept := {
@@ -446,10 +455,11 @@ def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
         part.given.append(grant := acls.Grant(tuple(wanted)).plan(snapshot))
         part.warnings.extend(() if grant.steps else grant.warnings)
     part.warnings.extend(declared.scope_warnings("acls", acls.rules_seen(snapshot)))
+    kept = {*wanted, *temporary_rules(acls.rules_seen(snapshot))}
     extra = [
         rule
         for rule in acls.rules_seen(snapshot)
-        if rule not in wanted and is_undeclared(declared, part, "acls", rule, f"ACL {rule}")
+        if rule not in kept and is_undeclared(declared, part, "acls", rule, f"ACL {rule}")
     ]
     if extra:
         part.taken.append(acls.revoking(extra, snapshot.cluster_id))
