@@ -94,6 +94,7 @@ nav:
           - reference/security.md
           - reference/tiered-storage.md
           - reference/backup.md
+          - reference/closed-topics.md
           - reference/metrics.md
           - reference/files.md
           - reference/protocol.md
