@@ -157,8 +157,8 @@ class DeletionBackup(NamedTuple):
     """Adds SAVE_FIRST to the steps that delete records."""
     save: Callable[[Session, Any, RunningAction], RunningAction]
     """Saves with the value of SAVE_FIRST, and then runs the given step, unless the saving fails."""
-    restore_hint: Callable[[Sequence[Any]], str]
-    """Says from the values of SAVE_FIRST how to get the records back, for a refused undo."""
+    restore_hint: Callable[[Sequence[Step]], str]
+    """Says for the steps with SAVE_FIRST how to get the records back, for a refused undo."""
 
 
 PLAN_VERSION: Final = 1

@@ -158,7 +158,7 @@ class UndoPlan(NamedTuple):
 
 def _saved_hint(steps: Iterable[Step]) -> str:
     """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
-    saved = [step.arguments[SAVE_FIRST] for step in steps if SAVE_FIRST in step.arguments]
+    saved = [step for step in steps if SAVE_FIRST in step.arguments]
     backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if saved else []
     return "; ".join(backup.restore_hint(saved) for backup in backups)
 

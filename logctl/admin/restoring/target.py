@@ -14,12 +14,13 @@ from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import LATEST, list_offsets, ranges
+from logctl.client.positions import list_offsets, ranges
 from logctl.client.producing.batch_sender import SEQUENCE_MASK
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed
 from logctl.wire import records
 from logctl.wire.errors import WireError
+from logctl.wire.special_timestamps import LATEST
 
 KEPT_SETTINGS: Final = {
     "retention.ms": "-1",
@@ -60,15 +61,19 @@ def batch_settings(largest_bytes: int) -> Mapping[str, str]:
     return {"max.message.bytes": str(max(_USUAL_BATCH_BYTES, min(largest_bytes, _REQUEST_BYTES)))}
 
 
-def awaited_topic(cluster: Cluster, name: str, deadline: Deadline) -> Topic:
-    """Return a topic with its settings. A new topic may take a moment to reach all brokers."""
+def awaited_topic(cluster: Cluster, name: str, deadline: Deadline, partition_count: int | None = None) -> Topic:
+    """Return a topic with its settings. A new topic or partition may take a moment to reach all brokers."""
     deadline.renew()
     backoff, wants = Backoff(), SnapshotRequest((name,), configs=True)
-    while (topic := observe_topics(cluster, wants, deadline).topics.get(name)) is None or topic.configs is None:
+    while True:
+        problem = "does not exist, or cannot be described"
+        if (topic := observe_topics(cluster, wants, deadline).topics.get(name)) and topic.configs is not None:
+            if partition_count in (None, len(topic.partitions)):
+                return topic
+            problem = f"has the partition count {len(topic.partitions)} in place of {partition_count}"
         backoff.pause(deadline)
         if deadline.expired:
-            raise OperationFailed(f"topic {name} does not exist, or cannot be described")
-    return topic
+            raise OperationFailed(f"topic {name} {problem}")
 
 
 def end_offsets(cluster: Cluster, topic: Topic, deadline: Deadline) -> dict[int, int]:

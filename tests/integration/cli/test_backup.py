@@ -13,7 +13,7 @@ from support.clients.backups import commit, read_topic, run_killed
 from support.clients.transactional import Logctl
 from support.clusters.node import running_node
 from support.clusters.registry import avro_record, running_registry
-from support.fixtures.cli import lines, run_in_process
+from support.fixtures.cli import run_in_process
 
 from logctl import api
 from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets
@@ -26,49 +26,9 @@ from logctl.services.backup.model.selection import existing_topics, overdue_part
 from logctl.services.backup.model.store import BackupStore
 
 
-class Site:
-    """A topic with the records a, b and c, in a context with a store and a rules file."""
-
-    def __init__(self, bootstrap, topic, folder):
-        self.bootstrap, self.topic, self.copy = bootstrap, topic, f"{topic}-copy"
-        self.store, self.rules = folder / "store", folder / "rules.yaml"
-        self.store.mkdir()
-        self.rules.write_text("protected: [{topics: [other], message: Ask.}]")
-        self.run(f"context add site -b {bootstrap} --backup-store {self.store} --rules {self.rules} --use")
-        self.produce("abc")
-
-    def run(self, line, code=0, **more):
-        done = run_in_process(*line.split(), **more)
-        assert done.code == code, done
-        return done.out if "-o json" in line else done.out + done.err
-
-    def produce(self, values, options=""):
-        return self.run(f"record produce {self.topic} {options}", stdin=lines(values))
-
-    def save(self, options="", code=0):
-        return self.run(f"backup create --topic {self.topic} {options}", code)
-
-    def restore(self, options="", code=0):
-        return self.run(f"backup restore --topic {self.topic} --as {self.copy} {options}", code)
-
-    def points(self):
-        return json.loads(self.run("backup list -o json"))["points"]
-
-    def values(self, topic=None, group=None):
-        return b"".join(record[1] for record in read_topic(self.bootstrap, topic or self.copy, group)[0]).decode()
-
-    def unsaved(self, line):
-        self.run(f"{line} -y", env={"LOGCTL_BACKUP": "off"})
-
-    def objects(self, folder):
-        return sorted(path for path in (self.store / folder).rglob("*") if path.is_file())
-
-
 @pytest.fixture
-def site(bootstrap, topic, tmp_path, monkeypatch):
-    for kind in ("config", "state"):
-        monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
-    return Site(bootstrap, topic, tmp_path)
+def site(backup_site):
+    return backup_site
 
 
 def test_a_run_without_new_records_fetches_none(site, monkeypatch):
@@ -445,7 +405,7 @@ def test_a_refused_undo_names_the_saved_point(site):
     assert f"--point {site.points()[-1]['name']} --as" in site.run("audit undo last -y", 1)
     site.run(f"topic delete {site.topic} -y")
     site.run(f"topic create {site.topic}", env={"XDG_STATE_HOME": str(site.store.with_name("elsewhere"))})
-    assert f"--point {site.points()[-1]['name']} --as" in site.run("audit undo last -y", 9)
+    assert f"--point {site.points()[-1]['name']} --replace" in site.run("audit undo last -y", 9)
 
 
 def test_verify_advises_a_full_backup_only_until_there_is_one(site):

@@ -110,7 +110,7 @@ def create(
 
 @change(
     actions="backup-topic.restore schema-import.run acl.grant quota.change",
-    risk=Risk.DISRUPTIVE,
+    risk=Risk.DESTRUCTIVE,
     example={"store": "/mnt/backup", "topics": ["orders"], "until": "2h ago", "name": "orders-restored"},
     restricted_by=("topics", "until", "point", "end_offset"),
 )
@@ -132,6 +132,9 @@ def restore(
         ),
     ] = None,
     name: Annotated[str | None, Argument("A new name for the one selected topic.", "NAME", "--as")] = None,
+    replace: Annotated[
+        bool, Argument("Rewrite a topic that was created again: the saved records first, then its new records.")
+    ] = False,
     replication_factor: Annotated[
         int | None, Argument("Replicas per partition. Default: as saved, at most the number of brokers.")
     ] = None,
@@ -147,12 +150,12 @@ def restore(
 ) -> Unresolved:
     """Create topics from a backup, in any cluster, with their records, settings, groups and schemas.
 
-    Offsets start at 0, and groups continue at the same record. Repeat the command to continue an interrupted restore;
-    no record is written twice.
+    Records get new offsets, and groups continue at the same record. An empty topic is filled. Repeat the command to
+    continue an interrupted restore; no record is written twice.
 
     Details:
-    A topic with other records, a group with members and a conflicting schema id are refused. A retention limit that
-    would delete restored records at once is lifted.
+    A group with members and a conflicting schema id are refused. A topic with other records needs --replace, which
+    first saves those records in the store. A retention limit that would delete restored records at once is raised.
 
     --timeout limits each wait.
     """
@@ -175,6 +178,7 @@ def restore(
         quotas,
         end_offset or {},
         exclude,
+        replace,
     )
 
 

@@ -197,18 +197,21 @@ def _not_saved(error: LogctlError) -> OperationFailed:
     return OperationFailed(f"the records cannot be saved, and are not deleted: {error.message}", _WITHOUT)
 
 
-def saved_hint(deletions: Sequence[SavedDeletion]) -> str:
-    """Return the commands that restore the points of a plan's deletions under other names."""
+def saved_hint(steps: Sequence[Step]) -> str:
+    """Return the commands that restore what the steps have saved: deleted topics in place, trimmed topics as copies."""
+    deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps]
     point_ids = {}
     with suppress(LogctlError):
         point_ids = {
             point["deletion"]: point["id"] for point in open_backups(deletions[0]["store"], None).points().points
         }
-    commands = [
-        f"`logctl backup restore --topic {saved['name']} --point {point_ids[saved['label']]} --as NAME`"
-        for saved in deletions
-        if saved["label"] in point_ids
-    ]
+    found = {saved["name"]: point_ids[saved["label"]] for saved in deletions if saved["label"] in point_ids}
+    if found and all(step.action == "topic.delete" for step in steps):
+        from logctl.services.backup.admin.restore_advice import replace_hint
+
+        topics = " ".join(f"--topic {name}" for name in found)
+        return replace_hint(f"logctl backup restore {topics} --point {max(found.values())} --replace")
+    commands = [f"`logctl backup restore --topic {name} --point {point} --as NAME`" for name, point in found.items()]
     if not commands:
         return "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
     return f"restore the saved records into a new topic with {listed(commands)}"
@@ -238,6 +241,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         steps += restore.steps
         changes |= {change.resource: change for change in restore.changes}
         warnings += [*restore.warnings, *namesakes, *application_warnings(session, store, restore.steps)]
+        plan = plan._replace(summary=plan.summary + restore.summary)
     return plan._replace(steps=tuple(steps), changes=tuple(changes.values()), warnings=tuple(warnings))
 
 

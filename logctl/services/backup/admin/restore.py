@@ -23,7 +23,8 @@ from logctl.services.backup.admin.application_warnings import application_warnin
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
-from logctl.services.backup.admin.restore_run import RESTORE, existing_topic
+from logctl.services.backup.admin.restore_run import RESTORE
+from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 from logctl.services.backup.admin.successors import namesake_warnings, preferred_source
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
@@ -45,6 +46,7 @@ class RestoreRequest(NamedTuple):
     quotas: bool
     end_offsets: Mapping[str, str]
     exclude: Sequence[str]
+    replace: bool
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -109,7 +111,7 @@ class RestoreRequest(NamedTuple):
         for source in sorted(sources, key=lambda source: source["base"]):
             name = source["topic"]
             try:
-                planner = TopicPlanner(session, store, source, self.options)
+                planner = TopicPlanner(session, store, source, self.options, replaces=self.replace)
                 if planner.saved["service"] and name not in self.topics:
                     warnings.append(f"topic {name} is restored only with --topic {name}: {planner.saved['service']}")
                 else:

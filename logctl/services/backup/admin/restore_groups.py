@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 
+from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
+from logctl.admin.restoring.closing import wait_for
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.group_states import has_members, listed_groups, named_groups
 from logctl.client.admin.groups import GroupOverview
-from logctl.client.admin.offsets import Failures
+from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets
+from logctl.client.admin.share_positions import read_offsets
 from logctl.common.errors import Declined
+from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_target import (
     raise_first,
 )
+from logctl.services.backup.model.points import SavedGroup, SavedTopic
 
 
 def existing_groups(session: Session, names: Collection[str]) -> dict[str, GroupOverview]:
@@ -23,11 +29,71 @@ def existing_groups(session: Session, names: Collection[str]) -> dict[str, Group
 
 def refuse_members(groups: Mapping[str, GroupOverview]) -> None:
     if active := [name for name, group in groups.items() if has_members(group.state)]:
-        raise running_consumers(active)
+        raise _running_consumers(active)
 
 
-def running_consumers(groups: Collection[str]) -> Declined:
+def _running_consumers(groups: Collection[str]) -> Declined:
     return Declined(
         f"cannot restore the offsets of {named_groups(groups)} while consumers are running",
-        "stop the consumers and repeat the command, or use `logctl backup restore` with --no-groups",
+        "stop the consumers and repeat the command; `logctl backup restore` with --no-groups sets no offsets, "
+        "so consumers of the restored topic may skip records",
     )
+
+
+def topic_readers(session: Session, name: str) -> dict[str, str]:
+    """Return the type of each group that has offsets or members in an existing topic."""
+    keep_going(session)
+    positions = GroupPositions(session, [name])
+    if positions.doubt:
+        session.front_end.warn(f"groups that read topic {name} may be overlooked, and skip records: {positions.doubt}")
+    return {reader.group.name: reader.group.kind for reader in positions.readers(name) if reader.partitions}
+
+
+def with_readers(topic: SavedTopic, readers: Mapping[str, str]) -> SavedTopic:
+    """Return the topic in which these groups start at the beginning of each partition without a saved offset."""
+    groups = dict(topic["groups"])
+    for name, kind in readers.items():
+        saved = {entry[0]: entry for entry in groups[name]["offsets"]} if name in groups else {}
+        offsets = [saved.get(number, (number, 0, "")) for number in range(len(topic["partitions"]))]
+        groups[name] = SavedGroup(type=kind, offsets=offsets)
+    return {**topic, "groups": groups}
+
+
+def move_groups(
+    session: Session,
+    topic: str,
+    saved: Mapping[str, SavedGroup],
+    new_offset: Callable[[int, int], int],
+    *,
+    overwrites: bool,
+) -> int:
+    """Commit the offsets that `new_offset` gives for a partition and a saved offset, and return the number of groups.
+    In a finished topic a group may have read on, so without `overwrites` only missing offsets are set."""
+    cluster, deadline = session.cluster, session.deadline
+    shares = {name for name, group in saved.items() if group["type"] == SHARE}
+    failures: Failures = {}
+
+    def committed(groups: Collection[str]) -> OffsetsByGroup:
+        offsets = read_offsets(cluster, groups, shares, failures, deadline)
+        raise_first(failures)
+        return offsets
+
+    keep_going(session)
+    kept = {} if overwrites else committed(existing_groups(session, saved))
+    wanted: OffsetsByGroup = {}
+    for name, group in saved.items():
+        for number, offset, metadata in group["offsets"]:
+            if (place := (topic, number)) not in kept.get(name, ()):
+                wanted.setdefault(name, {})[place] = OffsetAndMetadata(new_offset(number, offset), metadata)
+
+    def is_committed() -> bool:
+        """A coordinator refuses a topic that is not yet in its metadata, so the commit is repeated."""
+        if active := commit_offsets(cluster, wanted, failures, deadline, shares=shares):
+            raise _running_consumers(active)
+        if all(error.kafka_name.startswith("UNKNOWN_TOPIC") for error in failures.values()):
+            failures.clear()
+        seen = committed(wanted)
+        return all(offsets.items() <= seen.get(name, {}).items() for name, offsets in wanted.items())
+
+    wait_for(is_committed, f"the cluster did not show the groups' offsets for topic {topic}", deadline)
+    return len(wanted)

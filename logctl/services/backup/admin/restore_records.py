@@ -41,9 +41,11 @@ class PartitionRecords:
         self._is_cut = False
         self.count = 0
         """The records so far, including those of the batch that was yielded last."""
+        self.end_offset = 0
+        """The saved offset behind those records."""
 
-    def new_offset(self, committed: int) -> int:
-        """Return the new offset of the first record from a group's offset on, or the end. Call this after `batches`."""
+    def index_of(self, committed: int) -> int:
+        """Return how many restored records precede a group's offset. Call this after `batches`."""
         return self._translated.get(committed, self.count)
 
     def batches(self) -> Iterator[PlainBatch]:
@@ -93,3 +95,4 @@ class PartitionRecords:
             committed = self._untranslated.pop()
             self._translated[committed] = self.count + bisect_left(offsets, committed)
         self.count += len(offsets)
+        self.end_offset = offsets[-1] + 1

@@ -1,59 +1,74 @@
 """The step that restores one topic. It can be repeated from any point.
 
-The topic is created with settings under which the cluster neither deletes nor changes records. The records follow, then
-the groups' offsets, and last the final settings. Records are appended only while the topic has the first settings, and
-only after all its records were compared with the backup.
+The topic is closed to other producers, and gets interim settings under which the cluster neither deletes nor changes
+records. The records follow, then the groups' offsets, and last the final settings. Records are appended only while the
+topic has the interim settings, and only after all its records were compared with the backup.
+
+With --replace, a topic that has other records is first sealed, and joined with the backup in the store (`joining.py`).
 """
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Collection, Generator, Iterator, Mapping
-from typing import Final, TypedDict
+from collections.abc import Generator, Iterator, Mapping
+from contextlib import suppress
+from typing import Final, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Remains, RunningAction
 from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.changes.state_check import agrees
-from logctl.admin.configs.changes import alter_settings, change_settings, config_arguments
+from logctl.admin.configs.changes import change_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
+from logctl.admin.restoring.closing import places_of, wait_for
+from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.admin.restoring.target import (
     KEPT_SETTINGS,
-    TargetRecords,
+    OtherRecords,
     awaited_topic,
-    end_offsets,
-    other_records,
     restored_resource,
 )
-from logctl.admin.restoring.writer import PartitionAppender, new_producer
 from logctl.admin.topics.changes import CreateTopicArguments, create
+from logctl.admin.topics.delete_records import trim
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
-from logctl.client.admin.group_kinds import SHARE
-from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets
-from logctl.client.admin.share_positions import read_offsets
-from logctl.client.deadline import Backoff
-from logctl.common.errors import Declined, OperationFailed
+from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.services.backup.admin.copying import keep_going
+from logctl.services.backup.admin.joining import RestoreContent, TopicJoin, content_of
 from logctl.services.backup.admin.location import StoreLocation, open_backups
-from logctl.services.backup.admin.restore_groups import existing_groups, refuse_members, running_consumers
+from logctl.services.backup.admin.replacing import (
+    delete_successor,
+    make_room,
+    pending_cuts,
+    refuse_producers,
+    save_successor,
+)
+from logctl.services.backup.admin.restore_advice import replace_command, replace_hint
+from logctl.services.backup.admin.restore_copy import TopicCopy
+from logctl.services.backup.admin.restore_groups import (
+    existing_groups,
+    move_groups,
+    refuse_members,
+    with_readers,
+)
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
+    TargetState,
     existing_topic,
     is_unfinished,
-    name_taken,
     raise_first,
+    target_state,
+    used_topic,
 )
 from logctl.services.backup.model.points import extents_of, total_bytes
-from logctl.services.backup.model.selection import TopicSource, select_topic
+from logctl.services.backup.model.selection import TopicSource
 from logctl.services.backup.model.store import BackupDamaged
 
 RESTORE: Final = "backup-topic.restore"
-_PROGRESS_S: Final = 0.2
 _SET_LAST: Final = ("segment.bytes", "compression.type")
 """With these settings a broker could refuse a batch as too large."""
 
@@ -66,128 +81,152 @@ class RestoreArguments(TypedDict):
     groups: list[str]
     skip_damaged: bool
     request: str  # equal for repetitions of a command
+    readers: NotRequired[dict[str, str]]  # the type of each of the groups that reads the existing topic
+    fills: NotRequired[bool]  # an empty topic gets the saved settings
+    replace: NotRequired[bool]
+    replace_command: NotRequired[str]
 
 
-def _interim_topic(arguments: RestoreArguments) -> CreateTopicArguments:
-    early = {name: value for name, value in arguments["topic"]["configs"].items() if name not in _SET_LAST}
-    return {**arguments["topic"], "configs": early | arguments["interim_configs"]}
+def final_changes(arguments: RestoreArguments) -> dict[str, str | None]:
+    """Return the changes of settings that end a restore."""
+    return {**dict.fromkeys((*_SET_LAST, *arguments["interim_configs"])), **arguments["topic"]["configs"]}
 
 
 class _TopicRestore:
     def __init__(self, session: Session, arguments: RestoreArguments) -> None:
         self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
         self._arguments, self._name = arguments, arguments["topic"]["name"]
+        self._replaces = arguments.get("replace", False)
         self._store = open_backups(arguments["store"], session)
-        self._selected = select_topic(arguments["source"], self._store.index)
-        self._total_bytes = total_bytes(extents_of([self._selected.saved]))
+        self._existing = existing_topic(session, self._name)
+        self._content = self._read_content()
+        self._guard = RestoreGuard(self._cluster, self._name, self._deadline)
         self._skipped: dict[str, None] = {}
-        self._done_bytes, self._shown_s = 0, time.monotonic()
+        self._is_unfinished = self._existing is not None and is_unfinished(self._existing)
 
     def events(self) -> Generator[Event, None, str]:
         """Restore the topic, and return the sentence that reports the result."""
-        session, arguments, source = self._session, self._arguments, self._arguments["source"]
-        existing = existing_topic(session, self._name)
-        if existing and RestoreNote(existing).has_finished(source, arguments["groups"]):
+        try:
+            return (yield from self._restore())
+        except LogctlError as error:
+            raise self._guard.stopped(self._with_way_out(error)) from None
+
+    def _restore(self) -> Generator[Event, None, str]:
+        session, existing, content = self._session, self._existing, self._content
+        if existing and RestoreNote(existing).has_finished(content.source, self._arguments["groups"]):
             return f"topic {self._name} was already restored"
-        refuse_members(existing_groups(session, arguments["groups"]))
+        refuse_members(existing_groups(session, self._arguments["groups"]))
         if existing is None:
-            raise_first(create(session, _interim_topic(arguments), False))
-        topic = awaited_topic(self._cluster, self._name, self._deadline)
-        if len(topic.partitions) != len(self._selected.saved["partitions"]):
-            raise name_taken(self._name)
-        is_open = is_unfinished(topic)
-        if existing is None and not is_open:
-            self._await_settings(KEPT_SETTINGS)
-            is_open = True
-        partitions = yield from self._copy(topic, is_open=is_open)
-        groups = self._move_groups(partitions, overwrites=is_open)
-        if is_open:
-            final = {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]}
-            keep_going(session)
-            raise_first(alter_settings(self._cluster, {Entity("topic", self._name): final}, self._deadline, False))
-            self._await_settings(final)
+            self._create()
+            return (yield from self._write())
+        partitions = [self._records(number) for number in range(content.partition_count)]
+        state = target_state(session, existing, partitions, content.start_offsets)
+        try:
+            if state is TargetState.USED:
+                raise used_topic(existing, content.partition_count)
+            if len(existing.partitions) < content.partition_count:
+                refuse_producers(session, existing, content.partition_count, self._guard.protection)
+            if state is not TargetState.ALIKE:
+                self._close(existing)
+            return (yield from self._write())
+        except (OtherRecords, OtherProducer):
+            if not self._replaces:
+                raise
+        yield from self._replace(awaited_topic(self._cluster, self._name, self._deadline))
+        return (yield from self._write())
+
+    def _read_content(self) -> RestoreContent:
+        content = content_of(
+            self._store, self._arguments["source"], self._name, self._existing, replaces=self._replaces
+        )
+        saved = with_readers(content.selected.saved, self._arguments.get("readers", {}))
+        return content._replace(selected=content.selected._replace(saved=saved))
+
+    def _interim_configs(self) -> dict[str, str]:
+        early = {name: value for name, value in self._arguments["topic"]["configs"].items() if name not in _SET_LAST}
+        return {**early, **self._arguments["interim_configs"], **self._content.batch_settings}
+
+    def _create(self) -> None:
+        configs = self._guard.before_creation(self._interim_configs())
+        raise_first(create(self._session, {**self._arguments["topic"], "configs": configs}, False))
+        self._is_unfinished = True
+        self._await_settings(KEPT_SETTINGS)
+        self._guard.close()
+
+    def _close(self, topic: Topic) -> None:
+        """Prepare an existing topic for the records. A restore that continues keeps its producer and its settings."""
+        changes: dict[str, str | None] = {}
+        if not self._is_unfinished or pending_cuts(self._session, topic, self._content):
+            RestoreNote(topic).forget()
+            changes = {**dict.fromkeys(_SET_LAST), **self._interim_configs()}
+        try:
+            self._guard.close(changes)
+        except OtherProducer:
+            self._is_unfinished = True
+            raise
+        self._is_unfinished = True
+        self._await_settings(KEPT_SETTINGS)
+        make_room(self._session, topic, self._content)
+
+    def _replace(self, topic: Topic) -> Iterator[Event]:
+        """Move the topic's records into a joined point, and leave the topic empty and closed."""
+        session, count = self._session, self._content.partition_count
+        refuse_producers(session, topic, count, self._guard.protection)
+        try:
+            self._guard.seal()
+            successor = yield from save_successor(session, self._arguments["store"], self._name)
+            TopicJoin(session, self._store, self._content, successor, self._on_damage).commit()
+        except LogctlError:
+            if not self._is_unfinished:
+                with suppress(LogctlError):  # the error then says that the topic stays closed
+                    self._guard.open()
+            raise
+        self._content = self._read_content()
+        point_id = self._content.source["base"]
+        session.front_end.note(f"saved the old and the new records of topic {self._name} in backup point {point_id}")
+        if len(topic.partitions) > count:
+            delete_successor(session, topic)
+            self._is_unfinished = True
+            self._create()
+        else:
+            self._close(topic)
+
+    def _write(self) -> Generator[Event, None, str]:
+        """Complete the records, set the groups' offsets, and open the topic."""
+        arguments, saved = self._arguments, self._content.selected.saved
+        topic = awaited_topic(self._cluster, self._name, self._deadline, self._content.partition_count)
+        copy = TopicCopy(self._session, topic, self._records, total_bytes(extents_of([saved])))
+        partitions = yield from copy.events(self._guard, may_append=self._is_unfinished)
+        groups = move_groups(
+            self._session,
+            self._name,
+            {name: saved["groups"][name] for name in arguments["groups"]},
+            lambda number, offset: partitions[number].new_offset(offset),
+            overwrites=self._is_unfinished,
+        )
+        if self._is_unfinished:
+            self._guard.open(final_changes(arguments))
+            self._is_unfinished = False
+            self._await_settings(final_changes(arguments))
         for message in self._skipped:
             yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:
-            ends = [partition.count for partition in partitions]
-            RestoreNote(topic).save(finished=source, groups=arguments["groups"], end_offsets=ends)
-        records = counted(sum(partition.count for partition in partitions), "record")
+            RestoreNote(topic).save(
+                finished=self._content.source,
+                groups=arguments["groups"],
+                first_offsets=[first for first, _ in copy.ranges],
+                end_offsets=[partition.appender.end_offset for partition in partitions],
+            )
+        records = counted(sum(partition.records.count for partition in partitions), "record")
         return f"restored {records} and the offsets of {counted(groups, 'group')} to topic {self._name}"
 
     def _records(self, number: int) -> PartitionRecords:
-        def skip(damage: BackupDamaged) -> None:
-            self._skipped[damage.message] = None
+        return PartitionRecords(self._store, self._content.selected, number, self._on_damage)
 
-        return PartitionRecords(
-            self._store, self._selected, number, skip if self._arguments["skip_damaged"] else refuse_damage
-        )
-
-    def _copy(self, topic: Topic, *, is_open: bool) -> Generator[Event, None, list[PartitionRecords]]:
-        ends, note, producers = end_offsets(self._cluster, topic, self._deadline), RestoreNote(topic), {}
-        for number in sorted(filter(ends.get, ends)):
-            producers[number] = yield from self._compare(number, ends[number])
-        keep_going(self._session)
-        producer_id, epoch = note.fields.get("producer") or new_producer(self._cluster, self._deadline)
-        note.save(producer=(producer_id, epoch))
-        self._done_bytes, partitions = 0, [self._records(number) for number in range(len(ends))]
-        for number, records in enumerate(partitions):
-            producer = producers.get(number) or (producer_id, epoch)
-            appender = PartitionAppender(self._cluster, (self._name, number), producer, ends[number], self._deadline)
-            for batch in records.batches():
-                if records.count > ends[number]:
-                    if not is_open:
-                        raise name_taken(self._name)
-                    appender.append(batch)
-                yield from self._progress("partition", number, len(batch.data))
-            appender.flush()
-        for number, end in end_offsets(self._cluster, topic, self._deadline).items():
-            if end > partitions[number].count:
-                raise other_records((self._name, number), "another producer has written to the partition")
-        return partitions
-
-    def _compare(self, number: int, end_offset: int) -> Generator[Event, None, tuple[int, int] | None]:
-        """Check that the partition has the first records of the restore, and return the producer that wrote them."""
-        target = TargetRecords(self._cluster, (self._name, number), (0, end_offset), self._deadline)
-        for batch in self._records(number).batches():
-            target.expect(batch)
-            yield from self._progress("compared partition", number, len(batch.data))
-            if target.is_exhausted:
-                return target.producer
-        raise other_records((self._name, number), f"the records to restore end at offset {target.offset}")
-
-    def _move_groups(self, partitions: list[PartitionRecords], *, overwrites: bool) -> int:
-        """Commit the translated offsets, and return the number of groups. In a finished topic a group may have read on,
-        so only missing offsets are set."""
-        saved = {name: self._selected.saved["groups"][name] for name in self._arguments["groups"]}
-        shares = {name for name, group in saved.items() if group["type"] == SHARE}
-        failures: Failures = {}
-
-        def committed(groups: Collection[str]) -> OffsetsByGroup:
-            offsets = read_offsets(self._cluster, groups, shares, failures, self._deadline)
-            raise_first(failures)
-            return offsets
-
-        keep_going(self._session)
-        kept = {} if overwrites else committed(existing_groups(self._session, saved))
-        wanted: OffsetsByGroup = {}
-        for name, group in saved.items():
-            for number, offset, metadata in group["offsets"]:
-                if (place := (self._name, number)) not in kept.get(name, ()):
-                    wanted.setdefault(name, {})[place] = OffsetAndMetadata(
-                        partitions[number].new_offset(offset), metadata
-                    )
-
-        def is_committed() -> bool:
-            """A coordinator refuses a topic that is not yet in its metadata, so the commit is repeated."""
-            if active := commit_offsets(self._cluster, wanted, failures, self._deadline, shares=shares):
-                raise running_consumers(active)
-            if all(error.kafka_name.startswith("UNKNOWN_TOPIC") for error in failures.values()):
-                failures.clear()
-            seen = committed(wanted)
-            return all(offsets.items() <= seen.get(name, {}).items() for name, offsets in wanted.items())
-
-        self._await(is_committed, "the groups' offsets")
-        return len(wanted)
+    def _on_damage(self, damage: BackupDamaged) -> None:
+        if not self._arguments["skip_damaged"]:
+            refuse_damage(damage)
+        self._skipped[damage.message] = None
 
     def _await_settings(self, configs: Mapping[str, str | None]) -> None:
         def is_set() -> bool:
@@ -196,23 +235,26 @@ class _TopicRestore:
                 snapshot.topics[self._name].configs, configs, snapshot.types
             )
 
-        self._await(is_set, f"the settings {', '.join(configs)}")
-
-    def _await(self, is_visible: Callable[[], bool], subject: str) -> None:
         keep_going(self._session)
-        backoff = Backoff()
-        while not is_visible():
-            backoff.pause(self._deadline)
-            if self._deadline.expired:
-                message = f"the cluster did not show {subject} for topic {self._name} {self._deadline.limit}"
-                raise OperationFailed(message, "repeat the command")
+        wait_for(is_set, f"topic {self._name} did not show the settings {', '.join(configs)}", self._deadline)
 
-    def _progress(self, noun: str, number: int, size_bytes: int) -> Iterator[Event]:
-        self._done_bytes = min(self._done_bytes + size_bytes, self._total_bytes)
-        if time.monotonic() - self._shown_s >= _PROGRESS_S:
-            keep_going(self._session)
-            self._shown_s = time.monotonic()
-            yield Progressed(noun, number, len(self._selected.saved["partitions"]), self._done_bytes, self._total_bytes)
+    def _with_way_out(self, error: LogctlError) -> LogctlError:
+        """Add the topic's state, and the command that finishes the restore, to the error's hint."""
+        arguments, hints = self._arguments, [error.hint]
+        if isinstance(error, OtherRecords | OtherProducer):
+            command = arguments.get("replace_command") or replace_command(
+                self._session, arguments["store"], arguments["source"], name=self._name
+            )
+            hints = [replace_hint(command)]
+        elif self._is_unfinished:
+            hints.append("`logctl audit resume last` continues the restore")
+        if self._is_unfinished:
+            hints.append(
+                f"topic {self._name} is an unfinished restore: records and the offsets of groups may be missing, "
+                "and retention and compaction are switched off"
+            )
+        error.hint = "; ".join(filter(None, hints))
+        return error
 
 
 def _events(session: Session, arguments: RestoreArguments) -> RunningAction:
@@ -240,7 +282,9 @@ def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
         return  # an undo in the preview of a rollback, which is planned and checked when it is reached
     existing = existing_topic(session, topic["name"])
     yield Step(create.name, step.sentence, topic)
-    if existing and is_unfinished(existing) and not RestoreNote(existing).fields:
+    if existing and step.arguments.get("replace"):
+        yield Step(trim.name, step.sentence, {"cuts": [[*place, 0] for place in places_of(existing)]})
+    if existing and (step.arguments.get("fills") or (is_unfinished(existing) and not RestoreNote(existing).fields)):
         final = {**dict.fromkeys(step.arguments["interim_configs"]), **topic["configs"]}
         yield Step(change_settings.name, step.sentence, config_arguments(Entity("topic", existing.name), final))
     for name, group in existing_groups(session, step.arguments["groups"]).items():

@@ -1,24 +1,25 @@
-"""Plans the restore of one topic: its final settings, its groups, and whether its name is free."""
+"""Plans the restore of one topic: its final settings, its groups, and what becomes of an existing topic."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
 from logctl.admin.changes.state_check import agrees
+from logctl.admin.configs.changes import alter_settings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text, time_text
+from logctl.admin.restoring.guard import choose_protection
 from logctl.admin.restoring.target import (
     KEPT_SETTINGS,
-    TargetRecords,
-    batch_settings,
-    end_offsets,
     restored_resource,
     timestamp_settings,
+    timestamp_settings_among,
 )
 from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.wording import counted
@@ -27,23 +28,33 @@ from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import now_ms
-from logctl.client.positions import Range, ranges
-from logctl.common.errors import Declined
+from logctl.common.errors import AccessDenied, Declined, LogctlError
+from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
-from logctl.services.backup.admin.restore_groups import existing_groups, refuse_members
+from logctl.services.backup.admin.replacing import refuse_producers
+from logctl.services.backup.admin.restore_advice import (
+    in_place_warnings,
+    replace_command,
+    replace_hint,
+    replacement_sentence,
+)
+from logctl.services.backup.admin.restore_groups import existing_groups, refuse_members, topic_readers
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
-from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments
+from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments, final_changes
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
+    TargetState,
     existing_topic,
-    is_unfinished,
     name_taken,
+    partition_ranges,
+    target_state,
+    used_topic,
 )
 from logctl.services.backup.admin.unfinished import INTERIM_TIMESTAMP_LIMIT
 from logctl.services.backup.admin.until_warnings import until_warnings
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.retention import raised_limits
-from logctl.services.backup.model.selection import TopicSource, select_topic
+from logctl.services.backup.model.selection import TopicSource
 from logctl.services.backup.model.store import BackupStore
 
 
@@ -58,51 +69,119 @@ class TopicOptions(NamedTuple):
 
 
 class TopicPlanner:
-    def __init__(self, session: Session, store: BackupStore, source: TopicSource, options: TopicOptions) -> None:
+    def __init__(
+        self,
+        session: Session,
+        store: BackupStore,
+        source: TopicSource,
+        options: TopicOptions,
+        *,
+        replaces: bool = False,
+    ) -> None:
         self._session, self._store, self._source, self._options = session, store, source, options
-        self._name = options.name or source["topic"]
-        self._selected = select_topic(source, store.index)
-        self.saved = self._selected.saved
+        self._name, self._replaces = options.name or source["topic"], replaces
+        self._existing = existing_topic(session, self._name)
+        self._content = content_of(store, source, self._name, self._existing, replaces=replaces)
+        self.saved = self._content.selected.saved
         self._extents = list(extents_of([self.saved]))
-        self._warnings = list(self._selected.warnings)
+        self._warnings = list(self._content.selected.warnings)
 
     def plan(self, location: StoreLocation, request: str = "") -> Plan:
-        """Return the plan. Raises Declined if the name is taken or a group has members, and OperationFailed."""
-        name, session, title = self._name, self._session, f"restore topic {self._name}"
+        """Return the plan. Raises Declined if the name is taken or clients must stop first, and OperationFailed."""
+        name, session, existing = self._name, self._session, self._existing
         self._check_objects()
-        self._warnings += until_warnings(self._store, self._source, self._selected)
-        existing = existing_topic(session, name)
-        kinds = {group: saved["type"] for group, saved in self.saved["groups"].items() if self._options.with_groups}
-        present = existing_groups(session, kinds)
-        obstacles = group_obstacles(session.cluster, kinds, present, session.deadline)
-        self._warnings += [f"group {group} is not restored: {reason}" for group, reason in obstacles.items()]
-        groups = sorted(kinds.keys() - obstacles.keys())
-        if existing and self._is_restored(existing, groups):
+        self._warnings += until_warnings(self._store, self._content.source, self._content.selected)
+        groups = self._restorable({group: saved["type"] for group, saved in self.saved["groups"].items()})
+        if existing and self._is_restored(existing, list(groups)):
             self._refuse_trimmed(existing)
             self._refuse_other_settings(existing)
-            return Plan(title, notes=(f"topic {name} was already restored, and is left as it is",))
-        if existing:
-            self._check_existing(existing)
-        refuse_members({group: present[group] for group in groups if group in present})
-        topic = self._final_topic(existing)
+            return Plan(f"restore topic {name}", notes=(f"topic {name} was already restored, and is left as it is",))
+        command = self._replace_command(location)
+        state = self._checked_state(existing, command) if existing else None
+        is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
+        readers = self._readers() if is_taken_over else {}
+        refuse_members(existing_groups(session, groups | readers))
+        kept = existing if existing and len(existing.partitions) <= self._content.partition_count else None
         arguments = RestoreArguments(
             store=location,
-            source=self._source,
-            topic=topic,
-            interim_configs=self._interim_configs(existing),
-            groups=groups,
+            source=self._source if existing else self._content.source,
+            topic=self._final_topic(kept),
+            interim_configs=self._interim_configs(),
+            groups=sorted(groups | readers),
             skip_damaged=self._options.skip_damaged,
             request=request,
+            readers=readers,
+            fills=state is TargetState.EMPTY,
+            replace=self._replaces and existing is not None,
+            replace_command=command,
         )
-        state = {"partitions": topic["partitions"]}
-        changes = (
-            Change(Resource("topic", name), state if existing else None, state),
-            Change(restored_resource(name), None, {BY_STEP: True}),
+        protection = choose_protection(session.cluster, name, session.deadline)
+        if existing and state is TargetState.USED:
+            refuse_producers(session, existing, self._content.partition_count, protection)
+        if existing and is_taken_over:
+            self._warnings += in_place_warnings(existing, self.saved, final_changes(arguments))
+        self._warnings += self._group_warnings(groups, state)
+        summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
+        return self._plan_of(arguments)._replace(summary=summary)
+
+    def _plan_of(self, arguments: RestoreArguments) -> Plan:
+        name, existing, count = self._name, self._existing, self._content.partition_count
+        sentence, risk = self._sentence(arguments["topic"], arguments["groups"]), Risk.SAFE
+        if existing and self._replaces:
+            sentence += f"; {replacement_sentence(existing, partition_ranges(self._session, existing), count)}"
+            risk = Risk.DESTRUCTIVE
+        elif arguments["fills"]:
+            sentence += "; the topic exists without records, and is filled"
+        before = {"partitions": len(existing.partitions)} if existing else None
+        changes = [Change(restored_resource(name), None, {BY_STEP: True})]
+        if not before or before["partitions"] <= count:  # a resume must accept that a larger topic is deleted
+            changes.insert(0, Change(Resource("topic", name), before, {"partitions": count}))
+        step = Step(RESTORE, sentence, arguments, risk, tuple(change.resource for change in changes))
+        warnings, wants = tuple(dict.fromkeys(self._warnings)), SnapshotRequest((name,))
+        return Plan(f"restore topic {name}", tuple(changes), (step,), warnings=warnings, wants=wants)
+
+    def _replace_command(self, location: StoreLocation) -> str:
+        options = self._options
+        return replace_command(
+            self._session,
+            location,
+            self._source,
+            name=options.name,
+            replication_factor=options.replication_factor,
+            config=options.configs,
+            no_groups=not options.with_groups,
+            skip_damaged=options.skip_damaged,
         )
-        step = Step(
-            RESTORE, self._sentence(topic, groups), arguments, about=tuple(change.resource for change in changes)
-        )
-        return Plan(title, changes, (step,), warnings=tuple(self._warnings), wants=SnapshotRequest((name,)))
+
+    def _restorable(self, kinds: Mapping[str, str]) -> dict[str, str]:
+        """Return the groups, with their types, whose offsets are to be set and can be set."""
+        if not self._options.with_groups:
+            return {}
+        session = self._session
+        obstacles = group_obstacles(session.cluster, kinds, existing_groups(session, kinds), session.deadline)
+        self._warnings += [f"group {group} is not restored: {reason}" for group, reason in obstacles.items()]
+        return {group: kind for group, kind in kinds.items() if group not in obstacles}
+
+    def _readers(self) -> dict[str, str]:
+        """Return the groups of the existing topic that get offsets."""
+        readers = topic_readers(self._session, self._name)
+        if readers and not self._options.with_groups:
+            self._warnings.append(f"with --no-groups, {named_groups(readers)} may skip records of topic {self._name}")
+        elif unsaved := sorted(readers.keys() - self.saved["groups"].keys()):
+            self._warnings.append(
+                f"the backup has no offsets of {named_groups(unsaved)}, which will read topic {self._name} "
+                "from its beginning"
+            )
+        return self._restorable(readers)
+
+    def _group_warnings(self, groups: Collection[str], state: TargetState | None) -> Iterator[str]:
+        if groups and state is TargetState.USED:
+            yield f"groups go back to their saved offsets, and so read the new records of topic {self._name} again"
+        if self._name != self._source["topic"] and (live := existing_groups(self._session, groups)):
+            yield (
+                f"{named_groups(live)} will also have offsets in the copy {self._name}, whose unread records then "
+                "count as lag; add --no-groups unless the consumers are to move to the copy"
+            )
 
     def _check_objects(self) -> None:
         for damage in self._store.absent(self._extents).values():
@@ -115,16 +194,14 @@ class TopicPlanner:
         note = RestoreNote(topic)
         if topic.id_text == self.saved["id"] and self._source["until_ms"] is None:
             ends = [partition["end_offset"] for partition in self.saved["partitions"]]
-            return note.fields.get("end_offsets") == ends == [end for _, end in self._ranges(topic)]
-        return note.has_finished(self._source, groups)
-
-    def _ranges(self, topic: Topic) -> list[Range]:
-        places = sorted((topic.name, partition.number) for partition in topic.partitions)
-        held = ranges(self._session.cluster, places, False, self._session.deadline)
-        return [held[place] for place in places]
+            return note.fields.get("end_offsets") == ends == [end for _, end in partition_ranges(self._session, topic)]
+        return note.has_finished(self._content.source, groups)
 
     def _refuse_trimmed(self, topic: Topic) -> None:
-        if any(first for first, _ in self._ranges(topic)):
+        starts = dict(enumerate(RestoreNote(topic).fields.get("first_offsets", ())))
+        if any(
+            held.first > starts.get(number, 0) for number, held in enumerate(partition_ranges(self._session, topic))
+        ):
             raise Declined(
                 f"topic {topic.name} was restored before, but records have since been trimmed or have expired",
                 name_taken(topic.name).hint,
@@ -140,50 +217,60 @@ class TopicPlanner:
                 f"change them with `logctl config set --topic {topic.name}`, or restore with --as NAME",
             )
 
-    def _check_existing(self, topic: Topic) -> None:
-        """Refuse a topic that plainly has other records. The step compares all records."""
-        cluster, deadline = self._session.cluster, self._session.deadline
-        is_source = any(topic.topic_id) and topic.id_text == self.saved["id"]
-        is_reshaped = self._options.replication_factor not in (None, topic.replication_factor)
-        if topic.internal or is_source or is_reshaped or len(topic.partitions) != len(self.saved["partitions"]):
+    def _checked_state(self, topic: Topic, command: str) -> TargetState:
+        """Refuse a topic that plainly cannot take the records. The step compares all records."""
+        content, factor = self._content, self._options.replication_factor
+        if topic.internal:
             raise name_taken(topic.name)
-        is_open = is_unfinished(topic)
-        for number, end in end_offsets(cluster, topic, deadline).items():
-            on_damage = (lambda damage: None) if self._options.skip_damaged else refuse_damage
-            first = next(PartitionRecords(self._store, self._selected, number, on_damage).batches(), None)
-            if end and first:
-                TargetRecords(cluster, (topic.name, number), (0, min(end, first.header.count)), deadline).expect(first)
-            elif end or (first and not is_open):
-                raise name_taken(topic.name)
-        if not is_open:
-            self._refuse_other_settings(topic)
-            self._warnings.append(
-                f"topic {topic.name} exists: it keeps its settings, and its records are only compared"
+        if any(topic.topic_id) and topic.id_text == self.saved["id"]:
+            raise Declined(
+                f"topic {topic.name} already exists, and is the topic that was saved", name_taken(topic.name).hint
             )
-        deadline.renew()
+        if self._replaces and not any(topic.topic_id):
+            raise Declined("--replace needs topic ids, which this cluster lacks", name_taken(topic.name).hint)
+        if factor not in (None, topic.replication_factor) and len(topic.partitions) <= content.partition_count:
+            raise Declined(
+                f"topic {topic.name} already exists with replication factor {topic.replication_factor}",
+                f"first run `logctl topic alter {topic.name} --replication-factor {factor}`",
+            )
+        on_damage = (lambda damage: None) if self._options.skip_damaged else refuse_damage
+        partitions = [
+            PartitionRecords(self._store, content.selected, number, on_damage)
+            for number in range(content.partition_count)
+        ]
+        state = target_state(self._session, topic, partitions, content.start_offsets)
+        if state is TargetState.USED and not self._replaces:
+            raise used_topic(topic, content.partition_count, replace_hint(command))
+        if state is TargetState.ALIKE:
+            self._refuse_other_settings(topic)
+            unless = ", unless they differ" if self._replaces else ""
+            self._warnings.append(
+                f"topic {topic.name} exists: it keeps its settings, and its records are only compared{unless}"
+            )
+        self._session.deadline.renew()
+        return state
 
-    def _interim_configs(self, existing: Topic | None) -> dict[str, str]:
-        if existing:
-            times = {
-                name: value for name, value in (existing.configs or {}).items() if name.startswith("message.timestamp.")
-            }
+    def _interim_configs(self) -> dict[str, str]:
+        if self._existing:
+            known = describe_settings(self._session.cluster, Entity("topic", self._name), self._session.deadline)
+            times = timestamp_settings_among([entry.name for entry in known])
         else:
-            times = dict.fromkeys(timestamp_settings(self._session, self._name), INTERIM_TIMESTAMP_LIMIT)
-        # A batch that is encoded again may be compressed less well than by its producer.
-        largest_bytes = 2 * max((extent["largest_batch_bytes"] for extent in self._extents), default=0)
-        return {**times, **KEPT_SETTINGS, **batch_settings(largest_bytes)}
+            times = timestamp_settings(self._session, self._name)
+        return {**dict.fromkeys(times, INTERIM_TIMESTAMP_LIMIT), **KEPT_SETTINGS, **self._content.batch_settings}
 
-    def _final_topic(self, existing: Topic | None) -> CreateTopicArguments:
+    def _final_topic(self, kept: Topic | None) -> CreateTopicArguments:
+        """Return the topic as the restore leaves it. `kept`: the existing topic, unless that topic is deleted."""
         saved, name, options = self.saved, self._name, self._options
         factor = options.replication_factor or min(saved["replication_factor"], len(self._session.cluster.brokers))
-        factor = existing.replication_factor if existing else factor
-        defaults = self._defaults(existing, factor)
+        factor = kept.replication_factor if kept else factor
+        defaults = self._defaults(factor)
         configs = {key: value for key, value in saved["effective"].items() if defaults.get(key) != value}
         configs |= saved["configs"]
         if factor < saved["replication_factor"]:
-            self._warnings.append(
-                f"restored topics get replication factor {factor} in place of {saved['replication_factor']}"
-            )
+            if not kept:
+                self._warnings.append(
+                    f"restored topics get replication factor {factor} in place of {saved['replication_factor']}"
+                )
             if int(configs.get("min.insync.replicas", 0)) > factor:
                 configs["min.insync.replicas"] = str(factor)
         configs = {
@@ -197,16 +284,26 @@ class TopicPlanner:
             configs=configs,
             assignment=[],
         )
-        for error in () if existing else filter(None, create(self._session, topic, True).values()):
+        for error in filter(None, self._validated(topic)):
             if error.kafka_name == "INVALID_CONFIG":
                 error.hint = "replace a saved setting with --config NAME=VALUE, or drop it with --config NAME="
             raise error
         return topic
 
-    def _defaults(self, existing: Topic | None, factor: int) -> Mapping[str, str]:
+    def _validated(self, topic: CreateTopicArguments) -> Iterable[LogctlError | None]:
+        """Return the cluster's objections to the final topic."""
+        session = self._session
+        if not self._existing:
+            return create(session, topic, True).values()
+        refusals = alter_settings(
+            session.cluster, {Entity("topic", self._name): topic["configs"]}, session.deadline, True
+        )
+        return [error for error in refusals.values() if not isinstance(error, AccessDenied)]
+
+    def _defaults(self, factor: int) -> Mapping[str, str]:
         """Return the values that the topic inherits in this cluster, as far as they are reported."""
         cluster, deadline = self._session.cluster, self._session.deadline
-        if existing:
+        if self._existing:
             configs = describe_settings(cluster, Entity("topic", self._name), deadline)
             return {
                 entry.name: value for entry in configs if (value := inherited(entry) if entry.is_set else entry.value)
@@ -231,7 +328,7 @@ class TopicPlanner:
         return raised
 
     def _sentence(self, topic: CreateTopicArguments, groups: list[str]) -> str:
-        source, records = self._source, counted(sum(extent["records"] for extent in self._extents), "record")
+        source, records = self._content.source, counted(sum(extent["records"] for extent in self._extents), "record")
         sentence = f"restore topic {source['topic']}" + (f" as {self._name}" if self._name != source["topic"] else "")
         sentence += f" from point {source['base'] or source['following']}"
         if source["following"]:

@@ -11,8 +11,7 @@ from logctl.admin.listings.units import time_text
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed
-from logctl.services.backup.admin.restore_records import PartitionRecords
-from logctl.services.backup.admin.restore_run import refuse_damage
+from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.saved_records import saved_batches
 from logctl.services.backup.model.points import Extent, SavedPartition, extents_from, extents_of, point_time_ms
 from logctl.services.backup.model.selection import SelectedTopic, TopicSource

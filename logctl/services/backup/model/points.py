@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any, NotRequired, TypedDict
 
@@ -69,6 +69,15 @@ class HeldPartition(TypedDict):
     since_ms: int
 
 
+class Replacement(TypedDict):
+    """Marks a joined point, which has the records of the topic with this id up to `end_offsets`. A restore of any of
+    the `sources` into that topic continues with the joined point."""
+
+    topic_id: str
+    end_offsets: list[int]
+    sources: list[Mapping[str, object]]
+
+
 class Point(TypedDict):
     """The summary of a run. `topics`: the id of each saved topic. `cluster_topics`: all names in the cluster. `parts`:
     the optional fields of the index. `deletion`: the label of the deletion that the point was made for, or ''.
@@ -83,6 +92,7 @@ class Point(TypedDict):
     unfinished: list[str]
     excluded: NotRequired[list[str]]
     held_back: NotRequired[list[HeldPartition]]
+    replacement: NotRequired[Replacement]
     records: int
     size_bytes: int
     added_bytes: int

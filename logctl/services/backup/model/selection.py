@@ -89,11 +89,11 @@ def select_topic(source: TopicSource, index_of: Callable[[str], PointIndex]) -> 
         if end > (saved_end := partitions[number]["end_offset"]):
             hint = "give a lower offset, or choose another point with --until or --point"
             raise UsageError(f"{problem} ends at offset {saved_end} in partition {number}", hint)
-        partitions[number] = {**partitions[number], "extents": _extents_before(partitions[number]["extents"], end)}
+        partitions[number] = {**partitions[number], "extents": extents_before(partitions[number]["extents"], end)}
     return topic._replace(saved={**topic.saved, "partitions": partitions}, cut_from=topic.cut_from | ends)
 
 
-def _extents_before(extents: Sequence[Extent], offset: int) -> list[Extent]:
+def extents_before(extents: Sequence[Extent], offset: int) -> list[Extent]:
     return [
         extent
         if extent["end_offset"] <= offset

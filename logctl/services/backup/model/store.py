@@ -108,7 +108,8 @@ class BackupStore:
     def point_ids(self, folder: str = "points") -> set[str]:
         return {run_of(entry.key) for entry in self.listing(folder) if entry.key.endswith(".gz")}
 
-    def points(self) -> StoredPoints:
+    def points(self, first_id: str = "") -> StoredPoints:
+        """Return the points from an id on."""
         stored = StoredPoints([], {})
 
         def read(point_id: str) -> None:
@@ -117,7 +118,9 @@ class BackupStore:
             except BackupDamaged as damage:
                 stored.damaged[point_id] = damage
 
-        list(self.in_parallel(read, self.point_ids(), _POINT_THREADS))
+        list(
+            self.in_parallel(read, [point_id for point_id in self.point_ids() if point_id >= first_id], _POINT_THREADS)
+        )
         stored.points.sort(key=lambda point: point["id"])
         return stored
 

@@ -41,7 +41,7 @@ def test_a_restore_is_a_prefix_and_groups_keep_their_next_record(seed):
     )
     assert all(batch.header.count == batch.header.last_offset_delta + 1 for batch in batches)
     assert [record for batch in batches for record in batch.new_records()] == [log[offset] for offset in kept]
-    assert [*map(records.new_offset, committed)] == [sum(old < offset for old in kept) for offset in committed]
+    assert [*map(records.index_of, committed)] == [sum(old < offset for old in kept) for offset in committed]
 
 
 @pytest.mark.parametrize("old_offset", [0, 1, 2, None])

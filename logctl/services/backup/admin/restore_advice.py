@@ -1,0 +1,69 @@
+"""Says what a restore does to an existing topic, and builds the command that replaces such a topic."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from logctl.admin.changes.registry import find
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.contexts.session import Session
+from logctl.admin.restoring.marker import unmarked
+from logctl.admin.wording import counted
+from logctl.client.positions import Range
+from logctl.services.backup.admin.location import StoreLocation
+from logctl.services.backup.admin.restore_target import is_unfinished
+from logctl.services.backup.model.points import SavedTopic
+from logctl.services.backup.model.selection import TopicSource
+from logctl.tier.location import url_of
+
+
+def replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
+    """Return the command that restores exactly this source with --replace. `options`: further arguments by name."""
+    context, until_ms = session.connection_settings.context, source["until_ms"]
+    is_default = context and context.backup_store and url_of(context.backup_store) == store["url"]
+    arguments = {
+        "store": None if is_default else store["url"],
+        "store_config": store["settings"],
+        "topics": [source["topic"]],
+        "until": None if until_ms is None else f"@{until_ms}",
+        "point": source["following"] or source["base"],
+        "end_offset": {number: str(end) for number, end in source.get("end_offsets", {}).items()},
+        "replace": True,
+        **options,
+    }
+    return find("backup", "restore").command_line({name: value for name, value in arguments.items() if value})
+
+
+def replace_hint(command: str) -> str:
+    return (
+        f"to keep the topic's new records behind the restored records, stop its clients and run `{command}`; "
+        "or restore under another name with --as NAME"
+    )
+
+
+def replacement_sentence(topic: Topic, held: Sequence[Range], partition_count: int) -> str:
+    records = counted(sum(end - first for first, end in held), "record")
+    removal = "trim the topic to its end"
+    if len(topic.partitions) > partition_count:
+        removal = f"delete the topic, whose {len(topic.partitions)} partitions cannot be reduced to {partition_count}"
+    return f"first save the existing topic (up to {records}) and {removal}; its records follow the restored records"
+
+
+def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str | None]) -> Iterator[str]:
+    """Yield how a topic that is filled or replaced differs from the saved topic. `final`: the changes of settings."""
+    name, count, factor = topic.name, len(saved["partitions"]), saved["replication_factor"]
+    if len(topic.partitions) != count:
+        yield (
+            f"topic {name} gets {counted(count, 'partition')} in place of {len(topic.partitions)}: stop all its "
+            "producers first, also idle producers, which would put keys into wrong partitions for up to five minutes"
+        )
+    if topic.replication_factor < factor and len(topic.partitions) <= count:
+        least = saved["configs"].get("min.insync.replicas")
+        setting = f" --config min.insync.replicas={least}" if least else ""
+        yield (
+            f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run "
+            f"`logctl topic alter {name} --replication-factor {factor}{setting}`"
+        )
+    own = {} if is_unfinished(topic) else unmarked(topic.configs or {})
+    if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:
+        yield f"the saved settings replace {', '.join(lost)} of topic {name}; keep a value with --config NAME=VALUE"

@@ -1,0 +1,92 @@
+"""Compares the records that a topic has with those of a restore, and appends the rest."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Generator, Iterator
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.events import Event, Progressed
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.contexts.session import Session
+from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.target import TargetRecords, other_records
+from logctl.admin.restoring.writer import PartitionAppender, new_producer
+from logctl.client.positions import list_offsets
+from logctl.services.backup.admin.copying import keep_going
+from logctl.services.backup.admin.restore_records import PartitionRecords
+from logctl.services.backup.admin.restore_target import RestoreNote, partition_ranges, used_topic
+from logctl.wire.special_timestamps import LATEST
+
+_PROGRESS_S: Final = 0.2
+
+
+class RestoredPartition(NamedTuple):
+    """`compared` has read the records that were there, and `appender` has written the others."""
+
+    records: PartitionRecords
+    compared: TargetRecords
+    appender: PartitionAppender
+
+    def new_offset(self, committed: int) -> int:
+        """Return the offset of the first record from a group's saved offset on, or else the end."""
+        index, earlier = self.records.index_of(committed), self.compared.count
+        return self.compared.offset_of(index) if index < earlier else self.appender.offset_of(index - earlier)
+
+
+class TopicCopy:
+    """One pass over a topic. `records_of` returns a new reader of a partition's saved records."""
+
+    def __init__(
+        self, session: Session, topic: Topic, records_of: Callable[[int], PartitionRecords], size_bytes: int
+    ) -> None:
+        self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
+        self._topic, self._records_of, self._total_bytes = topic, records_of, size_bytes
+        self._done_bytes, self._shown_s = 0, time.monotonic()
+        self.ranges = partition_ranges(session, topic)
+
+    def events(self, guard: RestoreGuard, *, may_append: bool) -> Generator[Event, None, list[RestoredPartition]]:
+        """Complete all partitions. Raises OtherRecords and OtherProducer."""
+        note, compared = RestoreNote(self._topic), {}
+        for number in range(len(self.ranges)):
+            compared[number] = yield from self._compare(number)
+        keep_going(self._session)
+        producer_id, epoch = note.fields.get("producer") or new_producer(self._cluster, self._deadline)
+        note.save(producer=(producer_id, epoch))
+        self._done_bytes, partitions = 0, []
+        for number, present in compared.items():
+            records = self._records_of(number)
+            appender = guard.appender(number, present.producer or (producer_id, epoch), self.ranges[number].end)
+            for batch in records.batches():
+                if records.count > present.count:
+                    if not may_append:
+                        raise used_topic(self._topic, len(compared))
+                    appender.append(batch)
+                yield from self._progress("partition", number, len(batch.data))
+            appender.flush()
+            partitions.append(RestoredPartition(records, present, appender))
+        return partitions
+
+    def _compare(self, number: int) -> Generator[Event, None, TargetRecords]:
+        """Check that the partition has only the first records of the restore."""
+        place, held = (self._topic.name, number), self.ranges[number]
+        self._deadline.renew()
+        if (
+            held.first < held.end
+            and list_offsets(self._cluster, {place: LATEST}, True, self._deadline)[place] < held.end
+        ):
+            raise other_records(place, "another producer has an open transaction")
+        present, batches = TargetRecords(self._cluster, place, held, self._deadline), self._records_of(number).batches()
+        while not present.is_exhausted:
+            if (batch := next(batches, None)) is None:
+                raise other_records(place, f"the records to restore end at offset {present.offset}")
+            present.expect(batch)
+            yield from self._progress("compared partition", number, len(batch.data))
+        return present
+
+    def _progress(self, noun: str, number: int, size_bytes: int) -> Iterator[Event]:
+        self._done_bytes = min(self._done_bytes + size_bytes, self._total_bytes)
+        if time.monotonic() - self._shown_s >= _PROGRESS_S:
+            keep_going(self._session)
+            self._shown_s = time.monotonic()
+            yield Progressed(noun, number, len(self.ranges), self._done_bytes, self._total_bytes)
