@@ -37,7 +37,7 @@ def replace_command(session: Session, store: StoreLocation, source: TopicSource,
 def replace_hint(command: str) -> str:
     return (
         f"to keep the topic's new records behind the restored records, stop its clients and run `{command}`; "
-        "or restore under another name with --as NAME"
+        "for a copy under another name, give --as NAME in place of --replace"
     )
 
 

@@ -35,8 +35,8 @@ def refuse_members(groups: Mapping[str, GroupOverview]) -> None:
 def _running_consumers(groups: Collection[str]) -> Declined:
     return Declined(
         f"cannot restore the offsets of {named_groups(groups)} while consumers are running",
-        "stop the consumers and repeat the command; `logctl backup restore` with --no-groups sets no offsets, "
-        "so consumers of the restored topic may skip records",
+        "stop the consumers and repeat the command; a killed consumer counts until its session times out. With "
+        "--no-groups, `logctl backup restore` sets no offsets, so consumers of the restored topic may skip records",
     )
 
 

@@ -109,7 +109,9 @@ class _TopicRestore:
         try:
             return (yield from self._restore())
         except LogctlError as error:
-            raise self._guard.stopped(self._with_way_out(error)) from None
+            self._guard.stopped(self._with_way_out(error))
+            error.args = (error.with_hint(),)  # the report of several topics lists their errors as text, without hints
+            raise
 
     def _restore(self) -> Generator[Event, None, str]:
         session, existing, content = self._session, self._existing, self._content
