@@ -73,10 +73,11 @@ def follow_messages(line, producers, consumers, depth=0):
     assert depth < 6, "the messages do not lead to a restore"
     done = run(f"{line} -y")
     text = done.out + done.err
-    if done.code:
-        for applications, noun in ((producers, "producers"), (consumers, "consumers")):
-            if f"stop the {noun} and repeat" in text:
-                applications.stop()
+    if "stop the producers and repeat" in text:
+        producers.stop()
+    if "stop the consumers and repeat" in text:
+        consumers.stop()
+        wait_until(lambda: run_in_process("group", "list").out.lower().count("empty") == 2, "the members to leave")
     advised = dict.fromkeys(re.findall(r"`logctl (backup restore [^`]*--replace[^`]*)`", text)) or [line]
     for command in advised if done.code else re.findall(r"after the restore, run `logctl ([^`]*)`", text):
         follow_messages(command, producers, consumers, depth + 1)

@@ -1,6 +1,7 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -36,15 +37,16 @@ public class LiveApplication {
     }
 
     static void consume(String bootstrap, String group, List<String> topics) throws Exception {
-        Map<String, Object> settings =
-            Map.of("bootstrap.servers", bootstrap, "group.id", group, "auto.commit.interval.ms", 200);
-        try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
-            consumer.subscribe(topics);
-            while (System.in.available() == 0) {
-                for (var record : consumer.poll(Duration.ofMillis(100))) {
-                    System.out.println(record.topic() + " " + record.key() + " " + record.value());
-                }
+        Map<String, Object> settings = Map.of(
+            "bootstrap.servers", bootstrap, "group.id", group, "auto.commit.interval.ms", 200, "session.timeout.ms", 10000);
+        var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(topics);
+        while (System.in.available() == 0) {
+            for (var record : consumer.poll(Duration.ofMillis(100))) {
+                System.out.println(record.topic() + " " + record.key() + " " + record.value());
             }
         }
+        // The last commit for a deleted partition is retried until this timeout.
+        consumer.close(CloseOptions.timeout(Duration.ofSeconds(1)));
     }
 }
