@@ -15,6 +15,7 @@ from logctl.services.backup.model.store import BackupStore
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.recomputing import recomputing_steps
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
+from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
 from logctl.wire.primitives import uuid_text
 
 
@@ -32,6 +33,13 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
         )
     if topics:
         yield from _query_warnings(session, store, topics)
+
+
+def service_topic_warning(name: str, reason: str) -> str:
+    """Return why a restore leaves out a topic with a service's state."""
+    if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX):
+        return f"topic {name} is left out, because SQL queries start without state after a restore"
+    return f"topic {name} is restored only with --topic {name}: {reason}"
 
 
 def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:

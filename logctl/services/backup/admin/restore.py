@@ -19,7 +19,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.positions import parse_time_ms
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches
-from logctl.services.backup.admin.application_warnings import application_warnings
+from logctl.services.backup.admin.application_warnings import application_warnings, service_topic_warning
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
@@ -113,7 +113,7 @@ class RestoreRequest(NamedTuple):
             try:
                 planner = TopicPlanner(session, store, source, self.options, replaces=self.replace)
                 if planner.saved["service"] and name not in self.topics:
-                    warnings.append(f"topic {name} is restored only with --topic {name}: {planner.saved['service']}")
+                    warnings.append(service_topic_warning(name, planner.saved["service"]))
                 else:
                     plans[name] = planner.plan(location, digest)
             except (Declined, OperationFailed, AccessDenied) as error:
