@@ -365,6 +365,7 @@ def test_an_unfinished_restore_does_not_replace_its_backup(site, is_deleted):
     assert "restored 3 records" in site.run(restore)
     assert "unfinished restore" not in site.save()
     assert "already restored" in site.run(restore)
+    site.run(f"{restore} --end-offset 0=1", 5)
 
 
 def test_until_warns_of_old_event_times_and_of_an_empty_result(site):

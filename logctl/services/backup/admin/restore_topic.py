@@ -192,7 +192,8 @@ class TopicPlanner:
     def _is_restored(self, topic: Topic, groups: list[str]) -> bool:
         """Return whether this restore has finished. The newest point may by now be a backup of its unchanged result."""
         note = RestoreNote(topic)
-        if topic.id_text == self.saved["id"] and self._source["until_ms"] is None:
+        is_whole = self._source["until_ms"] is None and "end_offsets" not in self._source
+        if topic.id_text == self.saved["id"] and is_whole:
             ends = [partition["end_offset"] for partition in self.saved["partitions"]]
             return note.fields.get("end_offsets") == ends == [end for _, end in partition_ranges(self._session, topic)]
         return note.has_finished(self._content.source, groups)
@@ -333,6 +334,8 @@ class TopicPlanner:
         sentence += f" from point {source['base'] or source['following']}"
         if source["following"]:
             sentence += f", with the records until {time_text(source['until_ms'])}"
+        for number, end in source.get("end_offsets", {}).items():
+            sentence += f", partition {number} before offset {end}"
         details = [f"up to {records} ({size_text(total_bytes(self._extents))})"]
         details += [f"{name}={value}" for name, value in sorted(topic["configs"].items())]
         return f"{sentence}: {', '.join(details)}" + (f"; set the offsets of {named_groups(groups)}" if groups else "")
