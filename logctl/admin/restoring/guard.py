@@ -1,6 +1,6 @@
 """Keeps a restore's records from landing behind those of other producers, in the strongest way that a cluster offers.
 
-1. logctl brokers refuse other producers while the topic has a marker (`marker.py`).
+1. logctl brokers refuse other producers while the topic has a marker (`closing.py`).
 2. Elsewhere, temporary ACLs deny the other writers (`denials.py`), as far as there are ACLs that name them.
 3. Not every producer can be denied, so the restore also looks for producers first, and writes in transactions that
    commit only without a foreign record in between (`transaction.py`).
@@ -17,6 +17,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
@@ -27,7 +28,6 @@ from logctl.admin.restoring.closing import (
     shut_out_producers,
 )
 from logctl.admin.restoring.denials import deny_only, other_writers, visible_rules
-from logctl.admin.restoring.marker import marked, marker_of, unmarked
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.restoring.transaction import RestoreTransaction, may_use_transactions
@@ -36,11 +36,12 @@ from logctl.admin.wording import listed
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.positions import LATEST, list_offsets
+from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.wire.access_control import AclOperation
 from logctl.wire.messages.describe_cluster import DescribeClusterRequest
+from logctl.wire.special_timestamps import LATEST
 
 _WATCH_S: Final = 1.5
 """Producers that wait for a topic ask for its metadata about once a second."""

@@ -8,10 +8,11 @@ from logctl.client.consuming.batch_reader import Batches, BatchReader
 from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Deadline
-from logctl.client.positions import LATEST, TopicPartition, list_offsets
+from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
 from logctl.wire.records import read_header
+from logctl.wire.special_timestamps import LATEST
 
 
 class OtherProducer(OperationFailed):

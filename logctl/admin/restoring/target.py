@@ -22,14 +22,6 @@ from logctl.wire import records
 from logctl.wire.errors import WireError
 from logctl.wire.special_timestamps import LATEST
 
-KEPT_SETTINGS: Final = {
-    "retention.ms": "-1",
-    "retention.bytes": "-1",
-    "cleanup.policy": "delete",
-    "message.timestamp.type": "CreateTime",
-}
-"""With other values the cluster could delete restored records, or replace their timestamps."""
-
 _FETCH: Final = FetchOptions(3 << 20, 3 << 20, 100, committed=True)
 _USUAL_BATCH_BYTES: Final = 1_048_588
 _REQUEST_BYTES: Final = 100 << 20

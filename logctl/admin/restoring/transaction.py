@@ -12,12 +12,13 @@ from logctl.admin.restoring.closing import wait_for
 from logctl.admin.restoring.other_producers import producers_between
 from logctl.client.admin.transactions import describe_transactions
 from logctl.client.deadline import Deadline
-from logctl.client.positions import LATEST, TopicPartition, list_offsets, ranges
+from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.producing.transaction_requests import NO_IDENTITY, VERSION_1, TransactionRequests, protocol_of
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest
+from logctl.wire.special_timestamps import LATEST
 
 _PREFIX: Final = "logctl-restore-"
 _LONG_TIMEOUT_MS: Final = 900_000

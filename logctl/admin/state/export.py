@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics, with_running_moves
+from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, declaration
@@ -15,7 +16,6 @@ from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.restoring.marker import unmarked
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings

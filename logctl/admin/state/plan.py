@@ -26,12 +26,12 @@ from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
+from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.quotas import quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.restoring.marker import marker_of
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
 from logctl.admin.state.replication import FactorChanges, has_other_factor

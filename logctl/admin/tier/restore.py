@@ -7,12 +7,12 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
+from logctl.admin.configs.closing_marker import marked
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.restoring.guard import Protection, choose_protection
-from logctl.admin.restoring.marker import marked
+from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.target import (
-    KEPT_SETTINGS,
     TargetRecords,
     batch_settings,
     other_records,

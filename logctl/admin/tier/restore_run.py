@@ -13,9 +13,9 @@ from logctl.admin.changes.snapshot import BY_STEP, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import (
-    KEPT_SETTINGS,
     TargetRecords,
     awaited_topic,
     end_offsets,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.configs.closing_marker import marker_of, unmarking
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.restoring.denials import temporary_rules, visible_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, has_interim_settings
-from logctl.admin.restoring.marker import marker_of, unmarking
 from logctl.client.admin.configs import topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -14,6 +14,7 @@ from typing import Final, NotRequired, TypedDict
 from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
+from logctl.admin.configs.closing_marker import marker_of, unmarked
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.restoring.closing import (
@@ -23,7 +24,6 @@ from logctl.admin.restoring.closing import (
     replace_settings,
     shut_out_producers,
 )
-from logctl.admin.restoring.marker import marker_of, unmarked
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import Session
-from logctl.admin.restoring.marker import unmarked
 from logctl.admin.wording import counted
 from logctl.client.positions import Range
 from logctl.services.backup.admin.location import StoreLocation

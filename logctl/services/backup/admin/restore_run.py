@@ -24,9 +24,9 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
 from logctl.admin.restoring.closing import places_of, wait_for
 from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.admin.restoring.target import (
-    KEPT_SETTINGS,
     OtherRecords,
     awaited_topic,
     restored_resource,

@@ -9,10 +9,11 @@ from enum import Enum, auto
 from typing import Any
 
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
+from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.restoring.closing import places_of
-from logctl.admin.restoring.marker import marker_of
+from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.target import OtherRecords, TargetRecords
 from logctl.client.positions import Range, ranges
 from logctl.common.atomic_write import atomic_write
@@ -21,7 +22,6 @@ from logctl.common.folders import state_home
 from logctl.common.private_folders import make_private_folder
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_records import PartitionRecords
-from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.selection import TopicSource
 
 

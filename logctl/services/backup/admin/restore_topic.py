@@ -15,8 +15,8 @@ from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.restoring.guard import choose_protection
+from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.admin.restoring.target import (
-    KEPT_SETTINGS,
     restored_resource,
     timestamp_settings,
     timestamp_settings_among,
@@ -50,7 +50,6 @@ from logctl.services.backup.admin.restore_target import (
     target_state,
     used_topic,
 )
-from logctl.services.backup.admin.unfinished import INTERIM_TIMESTAMP_LIMIT
 from logctl.services.backup.admin.until_warnings import until_warnings
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.retention import raised_limits

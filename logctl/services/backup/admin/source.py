@@ -9,11 +9,12 @@ from typing import Final
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.rules import Filter
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
+from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
-from logctl.admin.restoring.marker import unmarked
+from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
@@ -28,7 +29,6 @@ from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
-from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
 from logctl.services.registry.plugin import REGISTRY
 from logctl.wire.primitives import uuid_text

@@ -6,9 +6,9 @@ import pytest
 
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.history import JournalledPlan
+from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.health.causes.closed_topics import ClosedTopic, closed_topic_cause
 from logctl.admin.restoring.denials import other_writers, temporary_rules
-from logctl.admin.restoring.marker import marked, marker_of, unmarked
 from logctl.common.errors import Unsupported
 
 
