@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
+from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import ClusterTarget, Session
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.tier_status import COPY_DISABLE
@@ -37,7 +38,11 @@ class Definition(NamedTuple):
 
 def definition_of(topic: Topic) -> Definition:
     return Definition(
-        topic.name, len(topic.partitions), topic.replication_factor, dict(topic.configs or {}), topic.unequal_replicas
+        topic.name,
+        len(topic.partitions),
+        topic.replication_factor,
+        unmarked(topic.configs or {}),
+        topic.unequal_replicas,
     )
 
 

@@ -162,6 +162,7 @@ def test_another_machine_sees_the_own_settings_after_a_kill_and_can_reopen(logct
 
     run_killed(None, "logctl.services.backup.admin.deletions:shut_out_producers", 1, *deletion)
     assert exported() == OWN
+    assert "flush.ms" not in str(elsewhere("topic", "clone", target.name, f"{target.name}-clone", "--dry-run"))
     [health] = elsewhere("cluster", "health")["clusters"]
     [cause] = [cause for cause in health["causes"] if target.name in cause["subject"]]
     elsewhere(*shlex.split(cause["remedies"][0]["command"])[1:], "-y")
