@@ -63,6 +63,7 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
     elif not plans[-1].is_foreign:
         remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", plans[-1].plan_id]))
     if has_interim_settings(topic.configs):
+        hints.append("if producers have written meanwhile, stop them and use `logctl backup restore --replace`")
         hints.append("after giving up, set the topic's cleanup.policy and retention")
     return cause(
         "change-abandoned",
