@@ -303,13 +303,14 @@ class TopicPlanner:
     def _defaults(self, factor: int) -> Mapping[str, str]:
         """Return the values that the topic inherits in this cluster, as far as they are reported."""
         cluster, deadline = self._session.cluster, self._session.deadline
-        if self._existing:
-            configs = describe_settings(cluster, Entity("topic", self._name), deadline)
-            return {
-                entry.name: value for entry in configs if (value := inherited(entry) if entry.is_set else entry.value)
-            }
-        trial = create_topics(cluster, [TopicCreation(self._name, 1, factor or -1, {})], deadline, validate_only=True)
-        return created.settings.values if isinstance(created := trial.get(self._name), CreatedTopic) else {}
+        # An existing topic may not show the default behind its own value, so a creation is validated in any case.
+        name = f"{self._name[:240]}-defaults" if self._existing else self._name
+        trial = create_topics(cluster, [TopicCreation(name, 1, factor or -1, {})], deadline, validate_only=True)
+        defaults = dict(created.settings.values) if isinstance(created := trial.get(name), CreatedTopic) else {}
+        for entry in describe_settings(cluster, Entity("topic", self._name), deadline) if self._existing else ():
+            if value := inherited(entry) if entry.is_set else entry.value:
+                defaults[entry.name] = value
+        return defaults
 
     def _raised_limits(self, values: Mapping[str, str]) -> dict[str, str]:
         """Return a higher value for each retention limit that the records exceed, unless --config gives the limit."""
