@@ -71,6 +71,12 @@ def test_a_used_topic_is_replaced_on_request_and_no_group_skips_a_record(site, o
     site.run("backup verify")
 
 
+def test_a_group_that_got_no_offsets_is_named(site):
+    restore = recreate(site, "x")
+    commit(site.bootstrap, site.topic, site.topic, 0)
+    assert f"logctl group reset {site.topic}" in site.run(f"{restore} --replace --no-groups -y")
+
+
 def test_until_cuts_only_the_old_records(site):
     site.save()
     until_ms = now_ms()
@@ -88,11 +94,11 @@ def test_another_machine_finishes_a_killed_replacement(site, tmp_path, method):
     assert (site.values(site.topic), site.values(site.topic, site.topic), settings(site)) == ("abcxy", "cxy", {})
 
 
-@pytest.mark.parametrize(("options", "step"), [("", "move_groups"), ("--partitions 2", "create")])
+@pytest.mark.parametrize(("options", "step"), [("", "open"), ("--partitions 2", "before_creation")])
 def test_a_stopped_replacement_is_resumed(site, monkeypatch, options, step):
     replace = f"{recreate(site, 'xy', options)} --replace -y"
     with monkeypatch.context() as patch:
-        patch.setattr(*((restore_run, step) if step == "move_groups" else (RestoreGuard, "before_creation")), stop)
+        patch.setattr(RestoreGuard, step, stop)
         assert "audit resume" in site.run(replace, 1)
     site.run("audit resume last -y")
     assert (site.values(site.topic), site.values(site.topic, site.topic)) == ("abcxy", "cxy")

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.events import Remains
+from logctl.admin.changes.registry import find
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.closing import wait_for
@@ -47,6 +50,14 @@ def topic_readers(session: Session, name: str) -> dict[str, str]:
     if positions.doubt:
         session.front_end.warn(f"groups that read topic {name} may be overlooked, and skip records: {positions.doubt}")
     return {reader.group.name: reader.group.kind for reader in positions.readers(name) if reader.partitions}
+
+
+def unmoved_groups(session: Session, topic: str, moved: Collection[str]) -> Iterator[Remains]:
+    """Yield a warning for the readers of a restored topic that got no offsets, as when they began after the preview."""
+    if groups := sorted(topic_readers(session, topic).keys() - moved):
+        command = find("group", "reset").command_line({"groups": groups, "topic": [topic], "to_earliest": True})
+        message = f"{named_groups(groups)} got no offsets in topic {topic}, and may skip records"
+        yield Remains(warning("groups-not-restored", message, f"stop the consumers, and run `{command}`"))
 
 
 def with_readers(topic: SavedTopic, readers: Mapping[str, str]) -> SavedTopic:

@@ -52,6 +52,7 @@ from logctl.services.backup.admin.restore_groups import (
     existing_groups,
     move_groups,
     refuse_members,
+    unmoved_groups,
     with_readers,
 )
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
@@ -117,6 +118,8 @@ class _TopicRestore:
         session, existing, content = self._session, self._existing, self._content
         if existing and RestoreNote(existing).has_finished(content.source, self._arguments["groups"]):
             return f"topic {self._name} was already restored"
+        if self._is_unfinished:
+            self._guard.resume()
         refuse_members(existing_groups(session, self._arguments["groups"]))
         if existing is None:
             self._create()
@@ -210,6 +213,8 @@ class _TopicRestore:
             self._guard.open(final_changes(arguments))
             self._is_unfinished = False
             self._await_settings(final_changes(arguments))
+            if self._existing:
+                yield from unmoved_groups(self._session, self._name, arguments["groups"])
         for message in self._skipped:
             yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:
