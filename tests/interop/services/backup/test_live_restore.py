@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 import re
 import shlex
 import subprocess
@@ -23,6 +24,11 @@ from support.java import compile_java, java_command
 from support.waiting import wait_until
 
 TOPICS = {"orders": "delete", "prices": "compact"}
+CREATIONS = {
+    "automatic": {"auto.create.topics.enable": "true", "num.partitions": "1", "default.replication.factor": "1"},
+    "alike": {"auto.create.topics.enable": "true", "num.partitions": "3"},
+    "manual": {"auto.create.topics.enable": "false"},
+}
 LIBRARIES = "java", "librdkafka"
 
 
@@ -97,7 +103,7 @@ def check_records(bootstrap, acknowledged):
     assert [numbers for numbers in values.values() if numbers != sorted(numbers)] == []
 
 
-@pytest.mark.parametrize("creation", ["automatic", "manual"])
+@pytest.mark.parametrize("creation", CREATIONS)
 @pytest.mark.parametrize("engine", ["logctl", "apache"])
 def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creation, tmp_path, monkeypatch):
     for kind in ("config", "state"):
@@ -105,7 +111,7 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
     store, data = tmp_path / "store", tmp_path / "data"
     store.mkdir()
     data.mkdir()
-    settings = {**QUICK, "auto.create.topics.enable": str(creation == "automatic").lower(), "num.partitions": "1"}
+    settings = QUICK | CREATIONS[creation]
     if engine == "logctl":
         nodes = several_up(data, settings, 3)
     else:
@@ -121,7 +127,7 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
             applications.start()
             applications.await_more(40)
         assert run("topic delete orders prices -y").code == 0
-        if creation == "automatic":
+        if creation != "manual":
             producers.await_more(10)
 
         follow_messages("audit undo last", producers, consumers)
@@ -133,4 +139,5 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
         producers.stop()
         check_records(bootstrap, producers.records())
         wait_until(lambda: all(consumers.records(group) >= producers.records() for group in LIBRARIES), "the groups")
-        assert "cleanup.policy=compact" in run("topic describe prices").out
+        [prices] = json.loads(run("topic describe prices -o json").out)["topics"]
+        assert (prices["configs"], prices["replication_factor"]) == ({"cleanup.policy": "compact"}, 3)
