@@ -41,6 +41,7 @@ class BackupCommands(Commands):
         store: str | None = None,
         store_config: Settings = OMITTED,
         max_age: Duration | None = None,
+        read_last: Duration | None = None,
     ) -> Rows[rows.BackupFault]:
         """Read all points with their records, and list the missing and damaged objects. No cluster is needed.
 
@@ -52,6 +53,8 @@ class BackupCommands(Commands):
                 file:PATH.
             max_age: Also fail if the last complete point, or the end of a regularly saved partition, is older, such as
                 2h.
+            read_last: Download only the records saved in this time, such as 2d, and check only the size of older
+                objects.
         """
         return self._read("backup verify", locals())
 
@@ -94,6 +97,7 @@ class BackupCommands(Commands):
         point: str = OMITTED,
         end_offset: Settings = OMITTED,
         as_: str | None = None,
+        replace: bool = False,
         replication_factor: int | None = None,
         config: Settings = OMITTED,
         no_groups: bool = False,
@@ -116,6 +120,7 @@ class BackupCommands(Commands):
             point: Ignore the points after this point, and other clusters.
             end_offset: End a partition of the one selected topic before this saved offset, in place of --until.
             as_: A new name for the one selected topic.
+            replace: Rewrite a topic that was created again: the saved records first, then its new records.
             replication_factor: Replicas per partition. Default: as saved, at most the number of brokers.
             config: A topic setting in place of the saved value; an empty value drops the setting.
             no_groups: Set no offsets of groups.
