@@ -1,8 +1,8 @@
 """The marker of a topic that is closed to producers, which brokers and administration commands both read.
 
 Apache Kafka refuses unknown settings, so the marker is a value of flush.ms. The value is as good as the default,
-"never", and its digits keep the topic's own values (`admin/configs/closing_marker.py`). A logctl broker appends to a marked
-topic only the batches of a restore. This prevents accidents, and is no access control.
+"never", and its digits keep the topic's own values (`admin/configs/closing_marker.py`). A logctl broker appends
+to a marked topic only the batches of a restore. This prevents accidents, and is no access control.
 """
 
 from __future__ import annotations
