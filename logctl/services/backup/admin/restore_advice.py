@@ -59,10 +59,10 @@ def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str |
         )
     if topic.replication_factor < factor and len(topic.partitions) <= count:
         least = saved["configs"].get("min.insync.replicas")
-        setting = f" --config min.insync.replicas={least}" if least else ""
+        setting = f" and `logctl config set --topic {name} min.insync.replicas={least}`" if least else ""
         yield (
             f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run "
-            f"`logctl topic alter {name} --replication-factor {factor}{setting}`"
+            f"`logctl topic alter {name} --replication-factor {factor}`{setting}"
         )
     own = {} if is_unfinished(topic) else unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:

@@ -119,7 +119,7 @@ class TopicPlanner:
             refuse_producers(session, existing, self._content.partition_count, protection)
         if existing and is_taken_over:
             self._warnings += in_place_warnings(existing, self.saved, final_changes(arguments))
-        self._warnings += self._group_warnings(groups, state)
+        self._warnings += self._group_warnings(groups)
         summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
         return self._plan_of(arguments)._replace(summary=summary)
 
@@ -173,8 +173,8 @@ class TopicPlanner:
             )
         return self._restorable(readers)
 
-    def _group_warnings(self, groups: Collection[str], state: TargetState | None) -> Iterator[str]:
-        if groups and state is TargetState.USED:
+    def _group_warnings(self, groups: Collection[str]) -> Iterator[str]:
+        if groups and self._existing and self._replaces:
             yield f"groups go back to their saved offsets, and so read the new records of topic {self._name} again"
         if self._name != self._source["topic"] and (live := existing_groups(self._session, groups)):
             yield (
