@@ -111,7 +111,9 @@ def test_a_restore_that_a_foreign_record_has_stopped_is_finished_without_duplica
         assert "unfinished restore" in site.run(restore, 1)
     site.run(f"config unset --topic {site.topic} flush.ms -y")
     site.produce("x")
-    site.run(advised(site.run(restore, 5)))
+    replace = advised(site.run(restore, 5))
+    assert "flush.ms" not in settings(site)
+    site.run(replace)
     assert (site.values(site.topic), site.values(site.topic, site.topic), settings(site)) == ("abcx", "cx", {})
 
 

@@ -20,6 +20,7 @@ from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.changes.state_check import agrees
 from logctl.admin.configs.changes import change_settings, config_arguments
+from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
 from logctl.admin.restoring.closing import places_of, wait_for
@@ -136,6 +137,8 @@ class _TopicRestore:
             return (yield from self._write())
         except (OtherRecords, OtherProducer):
             if not self._replaces:
+                if self._is_unfinished and not marker_of(existing.configs or {}):
+                    self._guard.open()  # producers were using the topic before this run
                 raise
         yield from self._replace(awaited_topic(self._cluster, self._name, self._deadline))
         return (yield from self._write())
@@ -249,8 +252,9 @@ class _TopicRestore:
         """Add the topic's state, and the command that finishes the restore, to the error's hint."""
         arguments, hints = self._arguments, [error.hint]
         if isinstance(error, OtherRecords | OtherProducer):
+            new_name = None if self._name == arguments["source"]["topic"] else self._name
             command = arguments.get("replace_command") or replace_command(
-                self._session, arguments["store"], arguments["source"], name=self._name
+                self._session, arguments["store"], arguments["source"], name=new_name
             )
             hints = [replace_hint(command)]
         elif self._is_unfinished:
