@@ -26,7 +26,7 @@ TOPICS = {
 def logctl(node, *arguments):
     done = run_in_process(*arguments, bootstrap=node.address)
     assert done.code == 0, done
-    return done.out
+    return done.out + done.err
 
 
 def write_until(address, stopped):
