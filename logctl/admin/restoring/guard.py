@@ -34,13 +34,13 @@ from logctl.admin.restoring.transaction import RestoreTransaction, may_use_trans
 from logctl.admin.restoring.writer import PartitionAppender
 from logctl.admin.wording import listed
 from logctl.client.admin.builds import honour_closed_topics
+from logctl.client.admin.cluster import cluster_operations
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.wire.access_control import AclOperation
-from logctl.wire.messages.describe_cluster import DescribeClusterRequest
 from logctl.wire.special_timestamps import LATEST
 
 _WATCH_S: Final = 1.5
@@ -88,10 +88,8 @@ def choose_protection(cluster: Cluster, topic: str, deadline: Deadline) -> Prote
 
 
 def _may_change_acls(cluster: Cluster, deadline: Deadline) -> bool:
-    if not cluster.offers("DescribeCluster"):
-        return True
-    response = cluster.ask(DescribeClusterRequest(include_cluster_authorized_operations=True), deadline)
-    return bool(response.cluster_authorized_operations & 1 << AclOperation.ALTER)
+    operations = cluster_operations(cluster, deadline)
+    return operations < 0 or bool(operations & 1 << AclOperation.ALTER)
 
 
 class RestoreGuard:

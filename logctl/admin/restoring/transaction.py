@@ -10,14 +10,12 @@ from typing import Final
 
 from logctl.admin.restoring.closing import wait_for
 from logctl.admin.restoring.other_producers import producers_between
-from logctl.client.admin.transactions import describe_transactions
+from logctl.client.admin.transactions import describe_transactions, is_id_hidden
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.producing.transaction_requests import NO_IDENTITY, VERSION_1, TransactionRequests, protocol_of
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
-from logctl.wire import errors
-from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest
 from logctl.wire.special_timestamps import LATEST
 
 _PREFIX: Final = "logctl-restore-"
@@ -30,8 +28,7 @@ def may_use_transactions(cluster: Cluster, topic: str, deadline: Deadline) -> bo
     """Return False if transactions are known to be refused. Asks no coordinator, whose lookup would create a topic."""
     if not cluster.offers("DescribeTransactions"):
         return cluster.offers("EndTxn")
-    states = cluster.ask(DescribeTransactionsRequest([_PREFIX + topic]), deadline).transaction_states
-    return all(state.error_code != errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED for state in states)
+    return not is_id_hidden(cluster, _PREFIX + topic, deadline)
 
 
 class RestoreTransaction:

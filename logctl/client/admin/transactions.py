@@ -213,7 +213,12 @@ def _describe_request(ids: list[str]) -> DescribeTransactionsRequest:
 
 def ids_may_be_hidden(cluster: Cluster, deadline: Deadline) -> bool:
     """Return whether listings may omit transactional ids, because the user may not describe every id."""
-    [probe] = cluster.ask(_describe_request([_PROBE_ID]), deadline).transaction_states
+    return is_id_hidden(cluster, _PROBE_ID, deadline)
+
+
+def is_id_hidden(cluster: Cluster, transactional_id: str, deadline: Deadline) -> bool:
+    """Return whether the user may not describe a transactional id, which need not exist."""
+    [probe] = cluster.ask(_describe_request([transactional_id]), deadline).transaction_states
     return probe.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 
 

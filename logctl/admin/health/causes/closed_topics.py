@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
 
 _SIGNS: Final = (MARKER_SETTING, "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms")
-_ACTIONS: Final = {"restore": ("backup-topic.restore", "restore.copy"), "deletion": ("topic.delete",)}
 
 
 class ClosedTopic(NamedTuple):
@@ -78,12 +77,13 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
 
 
 def _works_on(record: JournalledPlan, topic: ClosedTopic) -> bool:
-    return any(
-        resource["name"] in (topic.name, f"of topic {topic.name}")
-        for step in record.document["steps"]
-        if step["action"] in _ACTIONS[topic.purpose]
-        for resource in step["about"]
-    )
+    from logctl.admin.restoring.target import restored_resource
+
+    steps = record.document["steps"]
+    if topic.purpose == "deletion":
+        return any(step["action"] == "topic.delete" and step["arguments"].get("name") == topic.name for step in steps)
+    resources = {(resource["kind"], resource["name"]) for step in steps for resource in step["about"]}
+    return restored_resource(topic.name) in resources
 
 
 def _states(topic: ClosedTopic) -> Iterator[str]:
