@@ -75,6 +75,8 @@ class ClusterInvariants:
         """The highest high watermark of each partition."""
         self._lost: set[tuple[int, bytes, int]] = set()
         """Replicas that have lost their log while still in the in-sync set, until they rejoin it."""
+        self._ends_before_loss: dict[tuple[int, int, bytes, int], int] = {}
+        """By node, broker epoch and partition: a leader may have proposed the replica just before the loss."""
         self._replayed = Image()
         self._replayed_end = 0
 
@@ -252,8 +254,11 @@ class ClusterInvariants:
         mark = self.marks.get(key, 0)
         for one in set(now.isr) - set(was.isr) - set(was.elr):
             end = self.replicas_durable.get((one, *key), 0)
-            self._lost.discard((one, *key))
             broker = self._replayed.brokers.get(one)
+            if broker is not None and (one, broker.epoch, *key) in self._ends_before_loss:
+                end = self._ends_before_loss[one, broker.epoch, *key]
+            else:
+                self._lost.discard((one, *key))
             ensure(
                 broker is not None and not broker.fenced, f"in sync: fenced broker {one} was added to the ISR of {name}"
             )
@@ -345,7 +350,9 @@ class ClusterInvariants:
         for topic in image.topics.values() if image is not None else ():
             for number in topic.partitions:
                 if f"{topic.name}-{number}" in names:
-                    self.replicas_durable[node_id, topic.topic_id, number] = 0
+                    end = self.replicas_durable.pop((node_id, topic.topic_id, number), 0)
+                    if broker := self._replayed.brokers.get(node_id):
+                        self._ends_before_loss.setdefault((node_id, broker.epoch, topic.topic_id, number), end)
                     self._lost.add((node_id, topic.topic_id, number))
 
     def match(self, nodes: list[SimulatedNode], note: Callable[[str], None]) -> None:
