@@ -385,9 +385,12 @@ class QuorumChannel:
         except DivergedBelowCommit as contradiction:
             self._refuse_quorum(str(contradiction))
         except DiskFault as fault:
-            self._ask_from_ms = self._clock() + _RETRY_MS
-            self._log_event("disk", f"Could not store metadata fetched from the quorum leader: {fault.message}")
-            self._metadata.on_flush_failed(fault)
+            self._on_store_failed(fault)
+
+    def _on_store_failed(self, fault: DiskFault) -> None:
+        self._ask_from_ms = self._clock() + _RETRY_MS
+        self._log_event("disk", f"Could not store metadata fetched from the quorum leader: {fault.message}")
+        self._metadata.on_flush_failed(fault)
 
     def _download(self) -> None:
         download = self._snapshot
@@ -410,7 +413,11 @@ class QuorumChannel:
             self._download()
             return
         self._snapshot = self._asked = None
-        self._metadata.install(download.snapshot, bytes(download.data))
+        try:
+            self._metadata.install(download.snapshot, bytes(download.data))
+        except DiskFault as fault:
+            self._on_store_failed(fault)
+            return
         self._log_event("metadata", f"Loaded the quorum leader's metadata snapshot {download.snapshot.file_name}")
 
     # ---- coming in ----
