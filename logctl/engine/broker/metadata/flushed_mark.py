@@ -26,6 +26,10 @@ class FlushedMark:
     def __init__(self, log: Log) -> None:
         self._log, self._path = log, f"{log.path}/{_FILE_NAME}"
         self._offset = read_flushed_offset(log.disk, log.path)
+        if self._offset is None:  # the log's first flush may already be cut short
+            with suppress(DiskFault):
+                log.disk.write_file(self._path, b"%020d\n" % log.flushed_end)
+                self._offset = log.flushed_end
 
     def update(self) -> None:
         """Store the log's flushed end in place. The log's next flush covers a new file or a lowered offset."""
