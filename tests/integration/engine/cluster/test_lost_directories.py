@@ -151,8 +151,8 @@ def test_a_voter_that_lost_its_directory_elects_nobody(tmp_path: Path) -> None:
         back = [Thread(target=nodes[one].start) for one in (emptied, behind)]
         for one in back:
             one.start()
-        tries = "starts a pre-vote"
-        wait_until(lambda: nodes[behind].diary[before:].count(tries) >= 3, "the one that is behind to try")
+        wait_until(lambda: "quorum-recover" in nodes[behind].diary[before:], "the advice after 5 s without a leader")
+        assert "starts a pre-vote" in nodes[behind].diary[before:]
         assert f"Node {behind} leads" not in nodes[behind].diary[before:]
         nodes[leader].start()
         for one in back:
