@@ -33,7 +33,7 @@ from logctl.admin.restoring.target import (
     restored_resource,
 )
 from logctl.admin.topics.changes import CreateTopicArguments, create
-from logctl.admin.topics.delete_records import trim
+from logctl.admin.topics.delete_records import TrimArguments, trim
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
 from logctl.common.errors import Declined, LogctlError, OperationFailed
@@ -294,7 +294,7 @@ def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
     existing = existing_topic(session, topic["name"])
     yield Step(create.name, step.sentence, topic)
     if existing and step.arguments.get("replace"):
-        yield Step(trim.name, step.sentence, {"cuts": [[*place, 0] for place in places_of(existing)]})
+        yield Step(trim.name, step.sentence, TrimArguments(cuts=[[*place, 0] for place in places_of(existing)]))
     if existing and (step.arguments.get("fills") or (is_unfinished(existing) and not RestoreNote(existing).fields)):
         final = {**dict.fromkeys(step.arguments["interim_configs"]), **topic["configs"]}
         yield Step(change_settings.name, step.sentence, config_arguments(Entity("topic", existing.name), final))
