@@ -80,7 +80,17 @@ class FollowerProgress:
 class Followers:
     """The others of one partition. `isr` is the committed set, `proposed` what the controller was asked for."""
 
-    __slots__ = ("_counted", "full", "isr", "lack_space", "leader_id", "members", "partition_epoch", "proposed")
+    __slots__ = (
+        "_counted",
+        "_joining_epochs",
+        "full",
+        "isr",
+        "lack_space",
+        "leader_id",
+        "members",
+        "partition_epoch",
+        "proposed",
+    )
 
     def __init__(self, leader_id: int) -> None:
         self.leader_id = leader_id
@@ -93,6 +103,7 @@ class Followers:
         self.lack_space = False
         """Too few members have space for records with acks=all."""
         self._counted: list[FollowerProgress] = []
+        self._joining_epochs: dict[int, int] = {}
 
     def arrange(self, replicas: Iterable[int], isr: tuple[int, ...], partition_epoch: int, now_ms: int) -> None:
         """What the controller has decided. A proposal that was under way is decided by that, one way or the other."""
@@ -107,7 +118,15 @@ class Followers:
 
     def propose(self, isr: tuple[int, ...]) -> None:
         self.proposed = isr
+        joining = self.members.keys() & set(isr).difference(self.isr)
+        self._joining_epochs = {broker_id: self.members[broker_id].broker_epoch for broker_id in joining}
         self._count()
+
+    def proposed_epoch(self, broker_id: int) -> int:
+        """Return a follower's broker epoch for the proposal, or UNKNOWN. A new member keeps the epoch in which it
+        caught up, because it may restart with an empty log before the proposal is sent again (KIP-903)."""
+        progress = self.members.get(broker_id)
+        return UNKNOWN if progress is None else self._joining_epochs.get(broker_id, progress.broker_epoch)
 
     def withdraw(self) -> None:
         """The proposal was refused for good."""

@@ -347,9 +347,8 @@ class IsrManager:
 
     def _epoch_of(self, replica: Replica, broker_id: int) -> int:
         """The broker epoch under which the follower has fetched, so that a restarted one does not join for it."""
-        progress = replica.followers.members.get(broker_id) if replica.followers is not None else None
-        if progress is not None and progress.broker_epoch >= 0:
-            return progress.broker_epoch
+        if replica.followers is not None and (epoch := replica.followers.proposed_epoch(broker_id)) >= 0:
+            return epoch
         registered = self._context.image.brokers.get(broker_id)
         return -1 if registered is None else registered.epoch
 
