@@ -7,6 +7,7 @@ to a marked topic only the batches of a restore. This prevents accidents, and is
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final
 
 MARKER_SETTING: Final = "flush.ms"
@@ -16,3 +17,12 @@ DRAINING_VALUES: Final = range(85 * 10**17, 87 * 10**17)
 phase leaders still accept the transactions that have joined, which could otherwise end only by their timeout."""
 RESTORE_EPOCH: Final = -0x52535452
 """The partition leader epoch in a restore's batches. Other producers send -1 or 0, and the leader overwrites it."""
+SEAL_SETTINGS: Final = {"max.message.bytes": "78", "compression.type": "gzip"}
+"""A transaction marker has 78 bytes and must pass, or Apache Kafka could not end the transaction. Brokers compress no
+marker, and every batch of records is larger than that with gzip."""
+
+
+def is_marked(configs: Mapping[str, str]) -> bool:
+    """Return whether a topic with these settings is closed or sealed."""
+    digits = configs.get(MARKER_SETTING, "")
+    return len(digits) == 19 and digits.isdecimal() and int(digits) in MARKER_VALUES

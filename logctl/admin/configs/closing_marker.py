@@ -10,14 +10,10 @@ from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
 from logctl.common.errors import Unsupported
-from logctl.wire.closed_topics import MARKER_SETTING, MARKER_VALUES
+from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked
 
 Purpose = Literal["restore", "deletion"]
 Closure = Literal["closed", "sealed", "draining"]
-
-SEAL_SETTINGS: Final = {"max.message.bytes": "78", "compression.type": "gzip"}
-"""A transaction marker has 78 bytes and must pass, or Apache Kafka could not end the transaction. Brokers compress no
-marker, and every batch of records is larger than that with gzip."""
 
 _KINDS: Final[tuple[tuple[Purpose, Closure], ...]] = (
     ("restore", "closed"),
@@ -42,9 +38,9 @@ class Marker(NamedTuple):
 
 def marker_of(configs: Mapping[str, str]) -> Marker | None:
     """Return the marker among the settings of a topic."""
-    digits = configs.get(MARKER_SETTING, "")
-    if len(digits) != 19 or not digits.isdecimal() or int(digits) not in MARKER_VALUES:
+    if not is_marked(configs):
         return None
+    digits = configs[MARKER_SETTING]
     purpose, closure = _KINDS[int(digits[1]) - 1]
     codec, size, flush = int(digits[2]), int(digits[3:13]), int(digits[13:])
     own = {MARKER_SETTING: _NEVER if flush == _NEVER_CODE else _decoded(flush)}
