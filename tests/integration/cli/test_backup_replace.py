@@ -71,6 +71,33 @@ def test_a_used_topic_is_replaced_on_request_and_no_group_skips_a_record(site, o
     site.run("backup verify")
 
 
+def test_an_accidental_successor_is_refused_with_commands_that_restore_both_topics(site):
+    restore = recreate(site, "x")
+    site.run(f"topic delete {site.topic} -y")
+    refusal = site.run(restore, 5)
+    assert "3 records and a later topic with 1 record" in refusal
+    earlier, later = re.findall(r"`logctl ([^`]*)`", refusal)
+    assert advised(site.run(f"{later} -y")) == f"{earlier} -y"
+    site.run(f"{earlier} -y")
+    assert site.values(site.topic) == "abcx"
+
+
+@pytest.mark.parametrize(("options", "code"), [("", 0), ("--config retention.ms=1d", 0), ("--partitions 2", 5)])
+def test_a_regularly_saved_successor_is_taken_unless_it_seems_auto_created(site, options, code):
+    recreate(site, "x", options)
+    site.save()
+    assert f"--as {site.copy}" in site.restore("--dry-run", code)
+
+
+def test_a_second_replacement_does_not_warn_of_records_that_it_keeps(site):
+    for value in "xy":
+        restore = recreate(site, value)
+        site.save()
+        assert "not that of" not in site.run(f"{restore} --replace -y")
+        site.save()
+    assert site.values(site.topic) == "abcxy"
+
+
 def test_a_group_that_got_no_offsets_is_named(site):
     restore = recreate(site, "x")
     commit(site.bootstrap, site.topic, site.topic, 0)

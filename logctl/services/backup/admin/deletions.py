@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Final, NotRequired, TypedDict
 
 from logctl.admin.changes.events import Event, RunningAction
@@ -220,6 +221,7 @@ def saved_hint(steps: Sequence[Step]) -> str:
 def with_restores(plan: Plan, session: Session) -> Plan:
     """Return the plan in which each undo of a deletion is the restore of the deletion's point."""
     from logctl.services.backup.admin.application_warnings import application_warnings
+    from logctl.services.backup.admin.restore_advice import replace_command
     from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
     from logctl.services.backup.admin.successors import undo_source
 
@@ -235,7 +237,8 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         if not points:
             message = f"the point from before the deletion of topic {name} was pruned from {store.url}, or is damaged"
             raise NotFound(message, f"look for other points with `logctl backup list --topic {name}`")
-        source, namesakes = undo_source(store, stored, points[-1], name)
+        command = partial(replace_command, session, step.arguments["store"])
+        source, namesakes = undo_source(store, stored, points[-1], name, command)
         planner = TopicPlanner(session, store, source, TopicOptions())
         restore = planner.plan(step.arguments["store"])
         steps += restore.steps

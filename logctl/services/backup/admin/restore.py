@@ -23,10 +23,16 @@ from logctl.services.backup.admin.application_warnings import application_warnin
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
+from logctl.services.backup.admin.restore_advice import replace_command
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
-from logctl.services.backup.admin.successors import namesake_warnings, preferred_source
+from logctl.services.backup.admin.successors import (
+    ReplaceCommand,
+    namesake_warnings,
+    preferred_source,
+    refuse_accidental_successor,
+)
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
 from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
@@ -77,10 +83,12 @@ class RestoreRequest(NamedTuple):
         sources = [self._chosen_source(session, store, points, name, until_ms) for name in names]
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
-        planned, refused = self._topic_plans(session, store, sources, warnings)
+        planned, refused = self._topic_plans(session, store, points, sources, warnings)
         plans, accepted = list(planned.values()), [source for source in sources if source["topic"] in planned]
         for source in accepted:
-            warnings += [*_source_warnings(points, source), *namesake_warnings(store, points, source)]
+            kept_id = self._target_id(session, source["topic"]) if self.replace else None
+            warnings += _source_warnings(points, source)
+            warnings += namesake_warnings(store, points, source, self._replace_command(session), kept_id)
         warnings += application_warnings(session, store, [step for plan in plans for step in plan.steps])
         count = len(plans) + len(refused)
         title = plans[0].title if count == 1 else f"restore {counted(count, 'topic')}"
@@ -103,7 +111,12 @@ class RestoreRequest(NamedTuple):
         return PartialRestore(combined, refused) if refused else combined
 
     def _topic_plans(
-        self, session: Session, store: BackupStore, sources: Sequence[TopicSource], warnings: list[str]
+        self,
+        session: Session,
+        store: BackupStore,
+        points: Sequence[Point],
+        sources: Sequence[TopicSource],
+        warnings: list[str],
     ) -> tuple[dict[str, Plan], dict[str, LogctlError]]:
         """Return the plans and the refusals, by saved topic. Raises the first refusal if no topic is left to write."""
         location, digest, plans = self.store.locate(session), self._digest(session), {}
@@ -115,6 +128,8 @@ class RestoreRequest(NamedTuple):
                 if planner.saved["service"] and name not in self.topics:
                     warnings.append(service_topic_warning(name, planner.saved["service"]))
                 else:
+                    if source["base"] != self.point:
+                        refuse_accidental_successor(store, points, source, self._replace_command(session))
                     plans[name] = planner.plan(location, digest)
             except (Declined, OperationFailed, AccessDenied) as error:
                 if isinstance(error, StoreFault) and not isinstance(error, ObjectDamaged):
@@ -125,6 +140,14 @@ class RestoreRequest(NamedTuple):
                 session.front_end.warn(sentence)
             raise next(iter(refused.values()))
         return plans, refused
+
+    def _replace_command(self, session: Session) -> ReplaceCommand:
+        location, options = self.store.locate(session), self.options.command_arguments()
+        return lambda source: replace_command(session, location, source, **options)
+
+    def _target_id(self, session: Session, name: str) -> str | None:
+        target = existing_topic(session, self.options.name or name)
+        return target.id_text if target else None
 
     def _until_ms(self) -> int | None:
         return None if self.until is None else parse_time_ms(self.until, expects_past=True)
@@ -182,8 +205,7 @@ class RestoreRequest(NamedTuple):
     ) -> TopicSource:
         source = source_of(points, name, until_ms, store.index, self.point)
         if source["base"] != self.point and len(namesakes(points, name)) > 1:
-            target = existing_topic(session, self.options.name or name)
-            source = preferred_source(store, points, source, target.id_text if target else None)
+            source = preferred_source(store, points, source, self._target_id(session, name))
         if self.end_offsets:
             source["end_offsets"] = {number: int(end) for number, end in self.end_offsets.items()}
         return source

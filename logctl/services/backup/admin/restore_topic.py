@@ -66,6 +66,16 @@ class TopicOptions(NamedTuple):
     with_groups: bool = True
     skip_damaged: bool = False
 
+    def command_arguments(self) -> dict[str, object]:
+        """Return the options as arguments of `backup restore`."""
+        return {
+            "name": self.name,
+            "replication_factor": self.replication_factor,
+            "config": self.configs,
+            "no_groups": not self.with_groups,
+            "skip_damaged": self.skip_damaged,
+        }
+
 
 class TopicPlanner:
     def __init__(
@@ -95,7 +105,7 @@ class TopicPlanner:
             self._refuse_trimmed(existing)
             self._refuse_other_settings(existing)
             return Plan(f"restore topic {name}", notes=(f"topic {name} was already restored, and is left as it is",))
-        command = self._replace_command(location)
+        command = replace_command(session, location, self._source, **self._options.command_arguments())
         state = self._checked_state(existing, command) if existing else None
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
         readers = self._readers() if is_taken_over else {}
@@ -138,19 +148,6 @@ class TopicPlanner:
         step = Step(RESTORE, sentence, arguments, risk, tuple(change.resource for change in changes))
         warnings, wants = tuple(dict.fromkeys(self._warnings)), SnapshotRequest((name,))
         return Plan(f"restore topic {name}", tuple(changes), (step,), warnings=warnings, wants=wants)
-
-    def _replace_command(self, location: StoreLocation) -> str:
-        options = self._options
-        return replace_command(
-            self._session,
-            location,
-            self._source,
-            name=options.name,
-            replication_factor=options.replication_factor,
-            config=options.configs,
-            no_groups=not options.with_groups,
-            skip_damaged=options.skip_damaged,
-        )
 
     def _restorable(self, kinds: Mapping[str, str]) -> dict[str, str]:
         """Return the groups, with their types, whose offsets are to be set and can be set."""

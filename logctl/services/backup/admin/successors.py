@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from itertools import pairwise
+from typing import Final
 
 from logctl.admin.wording import counted
+from logctl.common.errors import Declined
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
-from logctl.services.backup.model.points import Point, SavedTopic, extents_of
+from logctl.services.backup.model.points import Point, SavedTopic, extents_of, point_time_ms
 from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
+
+ReplaceCommand = Callable[[TopicSource], str]
+"""Returns the command line that restores a source with --replace."""
+
+_ESTABLISHED_MS: Final = 24 * 3_600_000
+
+
+def whole_topic(point: Point, name: str) -> TopicSource:
+    return TopicSource(topic=name, base=point["id"], following="", until_ms=None)
 
 
 def record_count(topic: SavedTopic) -> int:
@@ -48,25 +60,68 @@ def preferred_source(
     return {**source, "base": chosen["id"]}
 
 
+def refuse_accidental_successor(
+    store: BackupStore, points: Sequence[Point], source: TopicSource, command: ReplaceCommand
+) -> None:
+    """Raise Declined if the source's topic seems to have taken the name of a larger topic by accident."""
+    name = source["topic"]
+    known = [point for point in points if point["id"] <= source["base"]]
+    if source["until_ms"] is not None or len(namesakes(known, name)) < 2:
+        return
+    taken = known[-1]
+    with suppress(BackupDamaged):
+        for later, earlier in pairwise(used_namesakes(known, name, store.index)):
+            if not _seems_accidental(store, known, name, later, earlier):
+                return
+            if record_count(_topic(store, earlier, name)) > record_count(_topic(store, taken, name)):
+                raise Declined(
+                    f"topic {name} was deleted and created again, perhaps by a client: the store has an earlier topic "
+                    f"with {_size(store, earlier, name)} and a later topic with {_size(store, taken, name)}",
+                    f"for the earlier topic, run `{command(whole_topic(earlier, name))}`; for the later topic, run "
+                    f"`{command(source)}`; for the records of both, run the second command and then the first",
+                )
+
+
+def _seems_accidental(store: BackupStore, points: Sequence[Point], name: str, later: Point, earlier: Point) -> bool:
+    """Return whether the later topic does not come from a restore, and either was never saved by `backup create`, or
+    is recent and has default settings in place of the earlier topic's settings or partitions."""
+    successor, lost = _topic(store, later, name), _topic(store, earlier, name)
+    is_regular = any(point["topics"].get(name) == successor["id"] and not point["deletion"] for point in points)
+    is_recent = point_time_ms(later["id"]) - point_time_ms(earlier["id"]) < _ESTABLISHED_MS
+    differs = bool(lost["configs"]) or len(lost["partitions"]) != len(successor["partitions"])
+    is_suspect = not is_regular or (is_recent and differs and not successor["configs"])
+    return is_suspect and "replacement" not in later and not is_restored_from(store, successor, lost)
+
+
 def undo_source(
-    store: BackupStore, points: Sequence[Point], deletion: Point, name: str
+    store: BackupStore, points: Sequence[Point], deletion: Point, name: str, command: ReplaceCommand
 ) -> tuple[TopicSource, list[str]]:
     """Return the source for the undo of a deletion, and the warnings about earlier topics of that name."""
     own = [point for point in points if point["cluster_id"] == deletion["cluster_id"] and point["id"] <= deletion["id"]]
-    source = TopicSource(topic=name, base=deletion["id"], following="", until_ms=None)
+    source = whole_topic(deletion, name)
     if name not in deletion["unfinished"]:
         source = preferred_source(store, own, source)
-    return source, list(namesake_warnings(store, own, source))
+    return source, list(namesake_warnings(store, own, source, command))
 
 
-def namesake_warnings(store: BackupStore, points: Sequence[Point], source: TopicSource) -> Iterator[str]:
-    """Yield a warning for each other saved topic of the source's name."""
+def namesake_warnings(
+    store: BackupStore,
+    points: Sequence[Point],
+    source: TopicSource,
+    command: ReplaceCommand,
+    kept_id: str | None = None,
+) -> Iterator[str]:
+    """Yield a warning for each other saved topic of the source's name whose records the restore leaves out.
+    `kept_id`: the existing topic whose records --replace keeps."""
     name = source["topic"]
     taken = next(point for point in points if point["id"] == (source["base"] or source["following"]))
     last_points = {point["topics"][name]: point for point in points if name in point["topics"]}
-    del last_points[taken["topics"][name]]
-    for point in last_points.values():
-        advice = f"if you need that topic, run `logctl backup restore --topic {name} --point {point['id']}`"
+    replaced = {point["replacement"]["topic_id"] for point in points if "replacement" in point}
+    for topic_id, point in last_points.items():
+        is_joined = topic_id in replaced and name in point["unfinished"]
+        if topic_id in (taken["topics"][name], kept_id) or is_joined or _continues_join(store, taken, point, name):
+            continue
+        advice = f"if you need that topic, run `{command(whole_topic(point, name))}`"
         if name in point["unfinished"]:
             yield f"the store also has an unfinished restore of topic {name}; {advice}"
             continue
@@ -76,6 +131,14 @@ def namesake_warnings(store: BackupStore, points: Sequence[Point], source: Topic
             f"is restored, not that of the {other} topic ({_size(store, point, name)})"
             + (f"; {advice}" if other == "earlier" else f", which is in point {point['id']}")
         )
+
+
+def _continues_join(store: BackupStore, taken: Point, other: Point, name: str) -> bool:
+    """Return whether `other` is a joined point from which the taken topic was restored."""
+    if "replacement" in other and other["id"] < taken["id"]:
+        with suppress(BackupDamaged):
+            return is_restored_from(store, _topic(store, taken, name), _topic(store, other, name))
+    return False
 
 
 def _topic(store: BackupStore, point: Point, name: str) -> SavedTopic:
