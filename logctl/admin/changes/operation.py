@@ -15,7 +15,7 @@ from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Seve
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.common.errors import UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.security.secrets import concealed
 
 if TYPE_CHECKING:
@@ -82,7 +82,8 @@ class Plan(NamedTuple):
     services that it was planned against, and `service_ids` their identities. `aims`: what the operator asked
     for, by kind of resource, as JSON data for that kind's `check_aim`. `stage_ends`: in the plan of a whole playbook,
     the number of steps up to the end of each of its changes. `is_taken_over`: the plan rests on journal entries of
-    another machine, so it is always shown and confirmed."""
+    another machine, so it is always shown and confirmed. `refusal`: why a part of the request is left out; it gives a
+    dry run its exit code, and is not stored."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -98,6 +99,7 @@ class Plan(NamedTuple):
     aims: Mapping[str, Any] = MappingProxyType({})
     stage_ends: tuple[int, ...] = ()
     is_taken_over: bool = False
+    refusal: LogctlError | None = None
 
     @property
     def risk(self) -> Risk:

@@ -21,7 +21,7 @@ from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.confirm import can_ask, confirm, confirm_plan, warn_of
 from logctl.cli.shell.documents import write_document
-from logctl.cli.shell.exits import Exit
+from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
 from logctl.cli.shell.progress import Account
@@ -164,6 +164,8 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
         output.flush()
         check_rules(run.session, run.plan)
     output.note("nothing was changed: this was a dry run")
+    if run.plan.refusal:
+        return exit_code_for(run.plan.refusal)
     return Exit.CHANGES if flags.exit_code and run.plan.steps else Exit.DONE
 
 

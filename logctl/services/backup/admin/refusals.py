@@ -33,8 +33,13 @@ class PartialRestore(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         plan, sentences = self.accepted.plan(snapshot), refusal_sentences(self.refused)
-        return plan._replace(warnings=(*plan.warnings, *sentences), aims={_KIND: sentences})
+        return plan._replace(
+            warnings=(*plan.warnings, *sentences),
+            aims={_KIND: list(zip(self.refused, sentences, strict=True))},
+            refusal=next(iter(self.refused.values())),
+        )
 
 
 def refused_topics(plan: Plan, session: Session) -> Iterator[Remains]:
-    return (Remains(warning("restore-refused", sentence), fails=True) for sentence in plan.aims.get(_KIND, ()))
+    for name, sentence in plan.aims.get(_KIND, ()):
+        yield Remains(warning("restore-refused", sentence, topic=name), fails=True)
