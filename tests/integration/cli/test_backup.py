@@ -97,6 +97,26 @@ def test_a_timer_fails_once_for_each_gap_but_not_for_a_restore(site):
     site.save("--fail-on-gaps")
 
 
+def test_a_lost_topic_is_named_once_and_its_command_has_the_store(site, tmp_path_factory):
+    save = f"backup create --topic {site.topic}* --store {tmp_path_factory.mktemp('store')}"
+    site.run(f"topic create {site.copy}")
+    site.run(save)
+    site.unsaved(f"topic delete {site.topic}")
+    assert "was deleted" not in site.run(f"{save} --exclude {site.topic}")
+    assert [f"topic {site.topic} was deleted" in site.run(save) for _ in range(2)] == [True, False]
+    site.run(f"topic create {site.topic}")
+    assert "backup restore --store file:" in site.run(save)
+
+
+@pytest.mark.parametrize(("pattern", "code"), [("*", 4), ("-c*", 0)])
+def test_a_new_topic_has_a_gap_only_if_an_earlier_run_would_have_selected_it(site, pattern, code):
+    site.run(f"backup create --topic {site.topic}{'*' if code else ''}")
+    site.run(f"topic create {site.copy}")
+    site.run(f"record produce {site.copy}", stdin="x")
+    site.unsaved(f"topic trim {site.copy} --before-offset 1")
+    site.run(f"backup create --topic {site.topic}{pattern} --fail-on-gaps", code)
+
+
 @pytest.mark.parametrize("command", ["audit undo last -y", "backup restore"])
 def test_an_empty_successor_does_not_replace_the_lost_topic(site, command):
     site.run(f"topic delete {site.topic} -y")

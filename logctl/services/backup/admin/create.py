@@ -6,8 +6,9 @@ and fetches the rest. Whenever the earlier extents are in doubt, the partition i
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Collection, Generator, Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property, partial
 from operator import itemgetter
 from typing import Final, NamedTuple, NotRequired, TypedDict
 
@@ -27,8 +28,9 @@ from logctl.client.positions import Range, TopicPartition
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
 from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
-from logctl.services.backup.admin.gaps import held_partitions, replaced_topics
+from logctl.services.backup.admin.gaps import deleted_topics, held_partitions, replaced_topics
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.services.backup.admin.restore_advice import replace_command
 from logctl.services.backup.admin.source import BackupSource
 from logctl.services.backup.model.points import (
     Point,
@@ -134,9 +136,7 @@ class PointRun:
         self.gaps += source.gap_warnings()
         held_back = {place: end for place, end in held_back.items() if place[0] in source.topics}
         if not self._deletion:
-            whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
-            for sentence, is_gap in replaced_topics(self._store, self._points, whole):
-                (self.gaps if is_gap else source.warnings).append(sentence)
+            self._warn_of_lost_topics()
             source.add_parts(index, with_schemas=self._arguments["schemas"])
         extents = list(extents_of(source.topics.values()))
         for damage in self._store.absent(extents).values():
@@ -160,6 +160,19 @@ class PointRun:
         self._store.commit(point, index, {name: point_id for name, (point_id, _) in self._earlier.items()})
         keep_going(session)
         return point
+
+    def _warn_of_lost_topics(self) -> None:
+        source, command = self.source, partial(replace_command, self._session, self._arguments["store"])
+        whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
+        for sentence, is_gap in replaced_topics(self._store, self._points, whole, command):
+            (self.gaps if is_gap else source.warnings).append(sentence)
+        absent = {name for point in self._points for name in point["topics"]}.difference(source.names)
+        source.warnings += deleted_topics(self._points, self._selected(absent))
+
+    def _selected(self, names: Collection[str]) -> set[str]:
+        """Return the names that this run's --topic and --exclude select."""
+        excluded = matching(names, self._arguments.get("exclude", ()))
+        return set(matching(names, self._arguments["topics"] or ["*"])).difference(excluded)
 
     def _refuse_failures(self) -> None:
         if self.source.failures and (self._deletion or not self.source.topics):
@@ -200,12 +213,20 @@ class PointRun:
         return spans
 
     def _is_new(self, place: TopicPartition) -> bool:
-        """Return whether the partition was created since the last run."""
+        """Return whether the partition was created since the last run that would have saved it."""
         name, number = place
         if name in self._earlier:
             return number >= len(self._earlier[name][1]["partitions"])
-        last = next((point for point in reversed(self._points) if not point["deletion"]), None)
-        return last is not None and name not in last["cluster_topics"]
+        last = self._last_alike_point
+        return last is not None and name not in last["cluster_topics"] and name not in self._arguments["topics"]
+
+    @cached_property
+    def _last_alike_point(self) -> Point | None:
+        """The last regular point that has exactly the topics that this run would have selected then."""
+        regular = (point for point in reversed(self._points) if not point["deletion"])
+        return next(
+            (point for point in regular if self._selected(point["cluster_topics"]) == set(point["topics"])), None
+        )
 
     def _continued_partitions(self) -> dict[TopicPartition, SavedPartition]:
         """Return the saved partitions whose log is still the same, without the records that the log has dropped."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -12,7 +12,7 @@ from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
-from logctl.services.backup.admin.successors import is_restored_from, record_count
+from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_from, record_count, whole_topic
 from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
@@ -24,7 +24,7 @@ def _last_point(points: Sequence[Point], name: str) -> Point | None:
 
 
 def replaced_topics(
-    store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic]
+    store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic], command: ReplaceCommand
 ) -> Iterator[tuple[str, bool]]:
     """Yield a warning for each topic that was created again since its last point, other than by a restore, and
     whether the earlier topic was deleted unsaved."""
@@ -40,9 +40,19 @@ def replaced_topics(
             earlier += f" with {counted(record_count(lost), 'record')}"
         sentence = (
             f"topic {name} was deleted and created again, and now has {counted(record_count(topic), 'record')}; "
-            f"`logctl backup restore --topic {name} --point {last['id']} --replace` brings back {earlier}"
+            f"`{command(whole_topic(last, name))}` brings back {earlier}"
         )
         yield sentence, not last["deletion"]
+
+
+def deleted_topics(points: Sequence[Point], absent: Iterable[str]) -> Iterator[str]:
+    """Yield a warning for each absent topic that its deletion did not save, unless a point already has the warning."""
+    reported = {sentence for point in points for sentence in point["warnings"]}
+    for name in sorted(absent):
+        if (last := _last_point(points, name)) and not last["deletion"]:
+            sentence = f"topic {name} was deleted, or is hidden from this user; its last point is {last['id']}"
+            if sentence not in reported:
+                yield sentence
 
 
 def held_partitions(
