@@ -461,7 +461,8 @@ def test_an_open_transaction_is_named_and_stops_a_deletion(site):
         assert first["held_back"] == second["held_back"]
         assert overdue_partitions([first, second], site.points()[0]["time_ms"]) == [f"{site.topic}:0"]
         assert overdue_partitions([first, second], first["held_back"][0]["since_ms"]) == []
-        assert "open transaction" in site.run(f"topic delete {site.topic} -y --timeout 3s", 1)
+        refusal = site.run(f"topic delete {site.topic} -y --timeout 3s", 1)
+        assert refusal.index("open transaction") < refusal.index("txn list") < refusal.index("LOGCTL_BACKUP=off")
         producer.commit()
     commit(site.bootstrap, site.topic, site.topic, 1)
     site.run(f"topic delete {site.topic} -y")

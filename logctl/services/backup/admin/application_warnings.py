@@ -27,9 +27,9 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
     has_groups = any(step.arguments["groups"] for step in steps)
     if has_groups and (outputs := [name for name, topic in topics.items() if _ends_with_transactions(store, topic)]):
         yield (
-            f"transactions wrote to {listed(outputs, 10)}, and the groups' offsets were saved before the records: an "
-            "exactly-once application that ran during the backup repeats its last transactions, and writes their "
-            "results twice"
+            f"transactions wrote to {listed(outputs, 10)}, and the groups' offsets were saved before the records: if "
+            "the writer was not an earlier restore but an exactly-once application that ran during the backup, "
+            "that application repeats its last transactions, and writes their results twice"
         )
     if topics:
         yield from _query_warnings(session, store, topics)

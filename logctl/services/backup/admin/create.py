@@ -48,6 +48,7 @@ from logctl.services.backup.model.store import BackupDamaged
 
 _RESOURCE: Final = Resource("backup-point", "new")
 _TRANSACTION_WAIT_S: Final = 2.0
+_TRANSACTION_HINT: Final = "find the transaction with `logctl txn list`, and repeat the command when it has ended"
 _SUPERSEDED_BYTES: Final = 1 << 20
 _NEVER_SAVED: Final = "internal topics, users, delegation tokens, and the settings of brokers and groups"
 
@@ -130,7 +131,7 @@ class PointRun:
         self._earlier = {name: earlier for name, earlier in self._earlier.items() if name in source.topics}
         index = PointIndex(id=new_point_id(now_ms()), topics=source.topics)
         copy = RecordCopy(session, self._store, source, index["id"])
-        self._refuse_failures()
+        self._refuse_failures(_TRANSACTION_HINT if held_back else "")
         yield from copy.run(self._take_over(index["id"]))
         self._refuse_failures()
         self.gaps += source.gap_warnings()
@@ -174,9 +175,9 @@ class PointRun:
         excluded = matching(names, self._arguments.get("exclude", ()))
         return set(matching(names, self._arguments["topics"] or ["*"])).difference(excluded)
 
-    def _refuse_failures(self) -> None:
+    def _refuse_failures(self, hint: str = "") -> None:
         if self.source.failures and (self._deletion or not self.source.topics):
-            raise OperationFailed(listed(self.source.failures))
+            raise OperationFailed(listed(self.source.failures), hint)
 
     def _read_earlier_points(self) -> None:
         source, (points, damaged) = self.source, self._store.points()

@@ -195,7 +195,8 @@ class _Saving:
 
 
 def _not_saved(error: LogctlError) -> OperationFailed:
-    return OperationFailed(f"the records cannot be saved, and are not deleted: {error.message}", _WITHOUT)
+    hint = "; ".join(filter(None, (error.hint, _WITHOUT)))
+    return OperationFailed(f"the records cannot be saved, and are not deleted: {error.message}", hint)
 
 
 def saved_hint(steps: Sequence[Step]) -> str:
