@@ -59,6 +59,7 @@ class ChangeAccount:
         self._remaining: list[Remains] = []
         self._display = display
         self._step = self._sentence = ""
+        self._step_resources: tuple[Resource, ...] = ()
         self._under_way: Progressed | None = None
         """The progress of the step that the cluster continues by itself, if any."""
 
@@ -69,11 +70,12 @@ class ChangeAccount:
                 self._display.print_line(line)
         elif isinstance(event, StepStarted):
             self._step, self._sentence = f"step {event.number} of {event.total}", event.step.sentence
+            self._step_resources = event.step.about
             self._display.show_status(f"{self._step}: {self._sentence}", self._sentence)
         elif isinstance(event, GateClosed):
             self._display.print_line(f"waiting to {event.step.sentence}: {'; '.join(event.sentences)}")
         elif isinstance(event, Progressed):
-            self._under_way = event
+            self._under_way = None if event.is_local else event
             self._display.show_status(f"{self._step}: {progress_text(event)}; {self._sentence}")
         elif isinstance(event, ItemDone):
             self._under_way = None

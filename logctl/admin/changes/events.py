@@ -98,6 +98,8 @@ class Progressed(NamedTuple):
     """Why it cannot end as things are."""
     copied: tuple[tuple[tuple[str, int], float], ...] = ()
     """Each partition of a wave of moves, with the share of its data that is copied: 1 once it has arrived."""
+    is_local: bool = False
+    """The command itself does the work, which therefore stops with the command."""
 
 
 class Waiting(NamedTuple):

@@ -399,7 +399,7 @@ def _write_executable(
     for event in nodes.upload([name], data, places.executable, mode=mode, sudo=sudo, timeout_s=_SETUP_TIMEOUT_S):
         deadline.renew()
         if isinstance(event, RemoteProgress):
-            yield Progressed("file", 0, 1, event.done_bytes, event.total_bytes)
+            yield Progressed("file", 0, 1, event.done_bytes, event.total_bytes, is_local=True)
         elif isinstance(event, RemoteFailed):
             raise event.error
 

@@ -6,8 +6,8 @@
    commit only without a foreign record in between (`transaction.py`).
 
 A run calls `before_creation` if it creates the topic, `close`, `appender` for each partition in turn, and `open`. To
-save and trim the topic's records, it calls `seal` first and `close` afterwards. After an error it calls `stopped`.
-Every call can be repeated, from any machine.
+save and trim the topic's records, it calls `seal` first and `close` afterwards. After an error it calls `stopped`,
+and after Ctrl-C `interrupted`. Every call can be repeated, from any machine.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Topic
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.restoring.closing import (
     FAILED,
@@ -28,6 +28,7 @@ from logctl.admin.restoring.closing import (
     shut_out_producers,
 )
 from logctl.admin.restoring.denials import deny_only, other_writers, visible_rules
+from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.restoring.transaction import RestoreTransaction, may_use_transactions
@@ -157,9 +158,7 @@ class RestoreGuard:
 
     def stopped(self, error: LogctlError) -> LogctlError:
         """End the open transaction of a run that has failed, and return its error with the state of the topic."""
-        if self._transaction and self._transaction.is_open:
-            with suppress(LogctlError):
-                self._transaction.take_over(Deadline(_CLEAN_UP_S))
+        self._abort_transaction()
         if self._is_closed:
             state = (
                 f"topic {self._name} stays closed to producers until its restore is finished; "
@@ -167,6 +166,29 @@ class RestoreGuard:
             )
             error.hint = f"{error.hint}; {state}" if error.hint else state
         return error
+
+    def interrupted(self, *, is_unfinished: bool) -> None:
+        """End the open transaction after Ctrl-C, and warn if the topic is an unfinished restore. The settings are read
+        again, because the interrupted request may have changed them."""
+        self._abort_transaction()
+        with suppress(LogctlError):
+            snapshot = observe_topics(
+                self._cluster, SnapshotRequest((self._name,), configs=True), Deadline(_CLEAN_UP_S)
+            )
+            if topic := snapshot.topics.get(self._name):
+                self._is_closed |= marker_of(topic.configs or {}) is not None
+                is_unfinished |= has_interim_settings(topic.configs or {})
+        if is_unfinished or self._is_closed:
+            producers = "stays closed to producers" if self._is_closed else "its producers must stay stopped"
+            self._cluster.warn_operator(
+                f"topic {self._name} is an unfinished restore, and {producers}; records may be missing until you "
+                "resume or repeat the command"
+            )
+
+    def _abort_transaction(self) -> None:
+        if self._transaction and self._transaction.is_open:
+            with suppress(LogctlError):
+                self._transaction.take_over(Deadline(_CLEAN_UP_S))
 
     def _note_marker(self) -> None:
         self._is_closed |= marker_of(self._topic().configs or {}) is not None

@@ -195,7 +195,7 @@ class _RepairRun:
         failures: list[str] = []
         try:
             for count, segment in enumerate(self._segments):
-                yield Progressed("segment", count, len(self._segments))
+                yield Progressed("segment", count, len(self._segments), is_local=True)
                 refusals = list(self._ask_replicas(segment))
                 if faults := check_segment(self._store, segment, {}, self._stop_if_cancelled):
                     reasons = refusals or [next(iter(faults.values())).message]

@@ -107,6 +107,9 @@ class _RestoreRun:
         guard = RestoreGuard(self._cluster, self._topic, self._deadline)
         try:
             sentence = yield from self._restore(guard)
+        except (KeyboardInterrupt, GeneratorExit):
+            guard.interrupted(is_unfinished=True)
+            raise
         except LogctlError as error:
             failure = Cancelled("the restore from remote storage was cancelled") if self._deadline.cancelled else error
             failure.hint = failure.hint or _REPEAT_HINT
@@ -244,7 +247,9 @@ class _RestoreRun:
         self._shown_s, done = now_s, min(self._done_bytes, self._total_bytes)
         copied = done - self._began_bytes
         left_s = (self._total_bytes - done) * (now_s - self._began_s) / copied if copied > 0 else None
-        yield Progressed("partition", self._done_partitions, len(self._planned), done, self._total_bytes, left_s)
+        yield Progressed(
+            "partition", self._done_partitions, len(self._planned), done, self._total_bytes, left_s, is_local=True
+        )
 
     def _sentence(self, selections: Sequence[PartitionSelection], total: int, found: int) -> str:
         offsets = sum(part.end_offset - part.start_offset for one in selections for part in one.ranges)

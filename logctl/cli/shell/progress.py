@@ -77,6 +77,9 @@ class Account(ChangeAccount):
             how_far = progress_text(self._under_way)
             output.note(f"step '{self._sentence}' keeps running in the cluster after the interruption: {how_far}")
         _list("changes accepted by the cluster, but not verified before the command was interrupted", sent)
+        if any(resource.kind == "records" for resource in self._step_resources):  # a restore makes many requests
+            _list("begun, but not finished", [resource for resource in rest if resource in self._step_resources])
+            rest = [resource for resource in rest if resource not in self._step_resources]
         _list("not changed by the interrupted command, or outcome unknown (request not answered yet)", rest)
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")

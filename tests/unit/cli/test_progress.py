@@ -13,6 +13,7 @@ from support.waiting import wait_until
 
 from logctl.admin.changes.events import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
 from logctl.admin.contexts.session import Session
+from logctl.admin.restoring.target import restored_resource
 from logctl.admin.runner import ChangeRun
 from logctl.cli.shell import progress as account
 from logctl.cli.shell.change import carry_out
@@ -77,6 +78,16 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     events.add(ItemDone(plan.changes[0].resource))
     events.interrupted()
     assert "keeps running in the cluster" not in capsys.readouterr().err
+
+
+def test_an_interrupted_restore_is_neither_running_nor_unchanged(capsys):
+    plan, records = fake_resources.painting("a"), restored_resource("a")
+    events = Account(plan._replace(changes=(plan.changes[0]._replace(resource=records),)))
+    events.add(PlanBegun(None, 1))
+    events.add(StepStarted(plan.steps[0]._replace(about=(records,)), 1, 1))
+    events.add(Progressed("offset", 66, 66, is_local=True))
+    events.interrupted()
+    assert capsys.readouterr().err.splitlines()[1:] == ["  begun, but not finished: records of topic a"]
 
 
 def test_a_partial_failure_is_reported_as_text_and_as_data(

@@ -73,7 +73,7 @@ class RecordCopy:
         total = sum(end - first for first, end in spans.values())
         for size_bytes in self._store.in_parallel(self._upload, self._objects(spans), _UPLOAD_THREADS):
             self.added_bytes += size_bytes
-            yield Progressed("offset", self._done_offsets, total)
+            yield Progressed("offset", self._done_offsets, total, is_local=True)
 
     def _upload(self, data: _DataObject) -> int:
         size_bytes = sum(map(len, data[1]))

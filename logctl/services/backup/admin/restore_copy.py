@@ -89,4 +89,4 @@ class TopicCopy:
         if time.monotonic() - self._shown_s >= _PROGRESS_S:
             keep_going(self._session)
             self._shown_s = time.monotonic()
-            yield Progressed(noun, number, len(self.ranges), self._done_bytes, self._total_bytes)
+            yield Progressed(noun, number, len(self.ranges), self._done_bytes, self._total_bytes, is_local=True)

@@ -110,6 +110,9 @@ class _TopicRestore:
         """Restore the topic, and return the sentence that reports the result."""
         try:
             return (yield from self._restore())
+        except (KeyboardInterrupt, GeneratorExit):
+            self._guard.interrupted(is_unfinished=self._is_unfinished)
+            raise
         except LogctlError as error:
             self._guard.stopped(self._with_way_out(error))
             error.args = (error.with_hint(),)  # the report of several topics lists their errors as text, without hints

@@ -181,7 +181,7 @@ class _Import:
 
     def _progress(self, noun: str, done: int, total: int) -> Progressed:
         self._registry.deadline.renew()
-        return Progressed(noun, done, total)
+        return Progressed(noun, done, total, is_local=True)
 
     def _verified(self, sentence: str) -> Outcomes:
         return explained(self._resource, sentence, {"versions": len(self._added), "subjects": len(self._before)})
