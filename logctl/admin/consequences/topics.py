@@ -36,7 +36,7 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield how many brokers may fail before writes stop, for new topics and for a new min.insync.replicas. Topics
     with the same numbers share a consequence."""
     topic_changes = [change for change in plan.changes if change.resource.kind == "topic" and change.after is not None]
-    created = [change for change in topic_changes if change.before is None]
+    created = [change for change in _created_topics(plan) if change.after is not None]
     altered = [change for change in topic_changes if change.before is not None and _MIN_ISR in _configs(change)]
     moved = {topic for step in plan.steps for topic in step.arguments.get("factor_topics", ())}
     altered = [change for change in altered if change.resource.name not in moved]  # the move reports both numbers
@@ -81,7 +81,7 @@ def of_unsupported_settings(plan: Plan, session: Session) -> Iterator[Consequenc
 @notes_only
 def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what new topics get from the plan and from the brokers' defaults. Equal topics share a consequence."""
-    created = [change for change in plan.changes if change.resource.kind == "topic" and change.before is None]
+    created = _created_topics(plan)
     defaults = _broker_defaults(session, _DEFAULTS) if created else {}
     by_shape: dict[tuple[Any, ...], list[str]] = {}
     for change in created:
@@ -103,6 +103,21 @@ def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
                 topics=topics, partitions=partitions, replication_factor=factor, cleanup_policy=policy,
                 retention_ms=retention_ms, retention_bytes=retention_bytes,
             )  # fmt: skip
+
+
+def _created_topics(plan: Plan) -> list[Change]:
+    """Return the changes that create topics. A restored topic has interim settings at first, so its final state is
+    taken from the restore's step."""
+    restored = {
+        step.arguments["topic"]["name"]: step.arguments["topic"]
+        for step in plan.steps
+        if "interim_configs" in step.arguments
+    }
+    return [
+        change._replace(after=restored.get(change.resource.name, change.after))
+        for change in plan.changes
+        if change.resource.kind == "topic" and change.before is None
+    ]
 
 
 def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes: int | None) -> list[str]:
