@@ -14,7 +14,7 @@ from logctl.admin.configs.changes import alter_settings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text, time_text
-from logctl.admin.restoring.guard import choose_protection
+from logctl.admin.restoring.guard import Protection, choose_protection
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.admin.restoring.target import (
     restored_resource,
@@ -109,7 +109,8 @@ class TopicPlanner:
         state = self._checked_state(existing, command) if existing else None
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
         readers = self._readers() if is_taken_over else {}
-        refuse_members(existing_groups(session, groups | readers))
+        protection = choose_protection(session.cluster, name, session.deadline)
+        self._refuse_consumers(groups | readers, protection)
         kept = existing if existing and len(existing.partitions) <= self._content.partition_count else None
         arguments = RestoreArguments(
             store=location,
@@ -124,14 +125,24 @@ class TopicPlanner:
             replace=self._replaces and existing is not None,
             replace_command=command,
         )
-        protection = choose_protection(session.cluster, name, session.deadline)
         if existing and state is TargetState.USED:
             refuse_producers(session, existing, self._content.partition_count, protection)
         if existing and is_taken_over:
             self._warnings += in_place_warnings(existing, self.saved, final_changes(arguments))
         self._warnings += self._group_warnings(groups)
         summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
-        return self._plan_of(arguments)._replace(summary=summary)
+        if protection.by_brokers:
+            return self._plan_of(arguments)._replace(summary=summary)
+        self._warnings += summary  # -y prints no summary
+        return self._plan_of(arguments)
+
+    def _refuse_consumers(self, groups: Collection[str], protection: Protection) -> None:
+        try:
+            refuse_members(existing_groups(self._session, groups))
+        except Declined as error:
+            if not (protection.by_brokers or protection.denied):
+                error.hint += f". Also stop the producers of topic {self._name}, which this cluster cannot keep out"
+            raise
 
     def _plan_of(self, arguments: RestoreArguments) -> Plan:
         name, existing, count = self._name, self._existing, self._content.partition_count
