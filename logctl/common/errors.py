@@ -19,6 +19,8 @@ class LogctlError(Exception):
     kafka_name = ""
     kafka_message = ""
     resource_name = ""
+    lines: tuple[str, ...] = ()
+    """The errors that the message joins, if a terminal is to show each on its own line."""
 
     def __init__(self, message: str, hint: str = "", *, where: str = "") -> None:
         self.message = f"{where}: {message}" if where else message

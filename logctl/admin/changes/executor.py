@@ -512,7 +512,10 @@ class _Run:
 
 def _joined(kind: type[LogctlError], sentences: Sequence[str]) -> LogctlError:
     message = "; ".join(dict.fromkeys(sentences))
-    return kind(message) if kind.__init__ is LogctlError.__init__ else OperationFailed(message)
+    error = kind(message) if kind.__init__ is LogctlError.__init__ else OperationFailed(message)
+    if any("; " in sentence for sentence in sentences):
+        error.lines = tuple(dict.fromkeys(sentences))
+    return error
 
 
 def _with_name(resource: Resource, error: LogctlError) -> str:

@@ -358,7 +358,8 @@ def warn(sentence: str) -> None:
 
 def fail(error: LogctlError) -> None:
     """Print an error to stderr: the message, each item of a partial failure, and the hint."""
-    note(f"error: {error.message}")
+    for line in error.lines or (error.message,):
+        note(f"error: {line}")
     if isinstance(error, PartialFailure):
         for sentence in error.failures:
             note(f"  {sentence}")
