@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -32,6 +33,12 @@ class ClosedTopic(NamedTuple):
         return marker.purpose if (marker := marker_of(self.configs)) else "restore"
 
 
+class _KnownRestore(NamedTuple):
+    replace_command: str
+    final_changes: Mapping[str, str | None] | None = None
+    met_producer: bool = False
+
+
 def closed_topics(cluster: Cluster, names: Collection[str], deadline: Deadline) -> list[ClosedTopic]:
     """Return those of the topics that have a marker or interim settings, and all topics with temporary ACLs."""
 
@@ -55,15 +62,20 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
     plans = [record for record in records if _works_on(record, topic)]
     if any(record.running for record in plans):
         return None
-    purpose, remedies = topic.purpose, list(_ways_to_give_up(topic))
-    hints = [f"to finish the {purpose}, repeat its command"]
-    if not plans or plans[-1].outcome == "done":
-        hints.insert(0, f"check first that the {purpose} is not running on another machine")
-    elif not plans[-1].is_foreign:
-        remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", plans[-1].plan_id]))
-    if has_interim_settings(topic.configs):
-        hints.append("if producers have written meanwhile, stop them and use `logctl backup restore --replace`")
-        hints.append("after giving up, set the topic's cleanup.policy and retention")
+    stopped = plans[-1] if plans and plans[-1].outcome != "done" else None
+    own = stopped if stopped and not stopped.is_foreign else None
+    purpose, restore = topic.purpose, _known_restore(own, topic.name)
+    remedies = list(_ways_to_give_up(topic, restore.final_changes))
+    hints = [] if stopped else [f"check first that the {purpose} is not running on another machine"]
+    if restore.met_producer:
+        hints.append("a producer has written to the topic: stop the topic's clients, and then finish the restore")
+        remedies.insert(0, read_remedy("finish the restore", shlex.split(restore.replace_command)[1:]))
+    else:
+        hints.append(f"to finish the {purpose}, repeat its command")
+        if own:
+            remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", own.plan_id]))
+        if has_interim_settings(topic.configs):
+            hints.append(f"if producers have written meanwhile, stop them and run `{restore.replace_command}`")
     return cause(
         "change-abandoned",
         "warning",
@@ -74,6 +86,24 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
         remedies=remedies,
         variant=purpose,
     )
+
+
+def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
+    """Return what this plan says of the topic's restore from a backup."""
+    from logctl.admin.restoring.other_producers import OTHER_PRODUCER
+
+    command = f"logctl backup restore --topic {name} --replace"
+    if record is None:
+        return _KnownRestore(command)
+    for number, step in enumerate(record.document["steps"]):
+        arguments = step["arguments"]
+        if "interim_configs" in arguments and arguments["topic"]["name"] == name:
+            return _KnownRestore(
+                arguments.get("replace_command", command),
+                {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]},
+                any(error.startswith(OTHER_PRODUCER) for error in record.step(number).errors),
+            )
+    return _KnownRestore(command)
 
 
 def _works_on(record: JournalledPlan, topic: ClosedTopic) -> bool:
@@ -98,12 +128,13 @@ def _states(topic: ClosedTopic) -> Iterator[str]:
         yield "interim settings keep records from expiring or being compacted"
 
 
-def _ways_to_give_up(topic: ClosedTopic) -> Iterator[Remedy]:
-    own = {name: None for name, value in topic.configs.items() if value == INTERIM_TIMESTAMP_LIMIT}
-    changes = {**own, **unmarking(topic.configs)}
+def _ways_to_give_up(topic: ClosedTopic, final_changes: Mapping[str, str | None] | None) -> Iterator[Remedy]:
+    is_interim, changes = has_interim_settings(topic.configs), unmarking(topic.configs)
+    label = "give up, and reopen the topic"
+    if is_interim and final_changes:
+        label, changes = "give up, and use the topic with its final settings", {**changes, **final_changes}
     values = {name: value for name, value in changes.items() if value is not None}
     unset = sorted(changes.keys() - values.keys())
-    label = "give up, and reopen the topic" if marker_of(topic.configs) else "give up, and keep the topic as it is"
     if values:
         yield change_remedy(label, "config set", topic=[topic.name], settings=values, delete_config=unset)
     elif unset:
@@ -111,3 +142,15 @@ def _ways_to_give_up(topic: ClosedTopic) -> Iterator[Remedy]:
     if topic.denied:
         denials = {"deny_principal": list(topic.denied), "deny_host": ["*"], "operation": ["write"]}
         yield change_remedy("give up, and remove the temporary ACLs", "acl revoke", topic=[topic.name], **denials)
+    if is_interim and not final_changes:
+        yield _settings_template(topic)
+
+
+def _settings_template(topic: ClosedTopic) -> Remedy:
+    """Return the command that ends the interim settings. The operator fills in the policy and the retention, because
+    the brokers' defaults would let the records of a compacted topic expire."""
+    limits = sorted(name for name, value in topic.configs.items() if value == INTERIM_TIMESTAMP_LIMIT)
+    words = ["config", "set", "cleanup.policy=POLICY", "retention.ms=DURATION", "--topic", topic.name]
+    for name in ("retention.bytes", "message.timestamp.type", *limits):
+        words += ["--delete-config", name]
+    return read_remedy("give up, and set the topic's former POLICY (compact or delete) and DURATION", words)

@@ -83,7 +83,7 @@ class BackupSource:
             self.unfinished.append(topic.name)
             self.warnings.append(
                 f"topic {topic.name} is an unfinished restore, so restores prefer its earlier points; "
-                "finish that restore, or set the topic's retention.ms to keep the topic as it is"
+                "`logctl cluster health` shows how to finish that restore or give it up"
             )
         self.topics[topic.name] = SavedTopic(
             id=topic.id_text,

@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.history import JournalledPlan
+from logctl.admin.changes.history import JournalledPlan, StepRecord
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.health.causes.closed_topics import ClosedTopic, closed_topic_cause
 from logctl.admin.restoring.denials import other_writers, temporary_rules
+from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.common.errors import Unsupported
 
 
@@ -46,10 +47,26 @@ def test_only_named_writers_are_denied_and_an_operators_denial_is_not_temporary(
 
 def test_health_is_silent_only_while_the_restore_runs():
     topic = ClosedTopic("orders", marked({}, "restore"))
-    step = {"action": "restore.copy", "about": [{"kind": "records", "name": "of topic orders"}]}
+    step = {"action": "restore.copy", "arguments": {}, "about": [{"kind": "records", "name": "of topic orders"}]}
     plan = JournalledPlan("abc", {"plan": {"steps": [step]}})
     commands = [remedy["command"] for remedy in closed_topic_cause(topic, [plan])["remedies"]]
     assert commands == ["logctl audit resume abc", "logctl config unset flush.ms --topic orders"]
     plan.running = True
     assert closed_topic_cause(topic, [plan]) is None
     assert closed_topic_cause(topic._replace(name="other"), [plan])
+
+
+def test_giving_up_never_leaves_the_cleanup_policy_to_a_guess():
+    topic = ClosedTopic("orders", {**KEPT_SETTINGS, "message.timestamp.before.max.ms": INTERIM_TIMESTAMP_LIMIT})
+    [template] = closed_topic_cause(topic, [])["remedies"]
+    assert "cleanup.policy=POLICY retention.ms=DURATION" in template["command"]
+
+    final = {"cleanup.policy": "compact"}
+    arguments = {"topic": {"name": "orders", "configs": final}, "interim_configs": topic.configs}
+    step = {"arguments": arguments, "about": [{"kind": "records", "name": "of topic orders"}]}
+    plan = JournalledPlan("abc", {"plan": {"steps": [step]}})
+    plan.steps[0] = StepRecord("failed", ("another producer writes to partition 0 of topic orders",))
+    finish, give_up = closed_topic_cause(topic, [plan])["remedies"]
+    assert finish["command"] == "logctl backup restore --topic orders --replace"
+    assert give_up["arguments"]["settings"] == final
+    assert set(give_up["arguments"]["delete_config"]) == topic.configs.keys() - final.keys()
