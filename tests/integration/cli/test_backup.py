@@ -336,6 +336,7 @@ topics: [{{require: "topic.retention_ms <= to_ms('30d')", message: Too long.}}]"
     assert "Too long." in site.restore("--no-groups", 5)
     assert f"group {site.topic} is protected" in site.restore("--config retention.ms=1d", 5)
     assert "at once" in site.restore("--no-groups --config retention.ms=1d --dry-run")
+    assert "keeps records for 1 d" in site.restore("--no-groups --config retention.ms=1d --dry-run")
     site.run(f"backup prune --point {site.points()[0]['name']} -y", 5)
     site.restore("--override-rules accident")
     [described] = json.loads(site.run(f"topic describe {site.copy} -o json"))["topics"]
