@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.configs.closing_marker import SEAL_SETTINGS, Closure, Purpose, marked, marker_of
+from logctl.admin.configs.closing_marker import Closure, Purpose, marked, marker_of
 from logctl.admin.restoring.target import awaited_topic
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides
@@ -16,7 +16,7 @@ from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
-from logctl.wire.closed_topics import MARKER_SETTING
+from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS
 from logctl.wire.special_timestamps import LATEST
 
 RETRIED: Final = "producers get NOT_ENOUGH_REPLICAS, which they retry until their delivery timeout"
