@@ -506,14 +506,15 @@ class _Run:
         if len(failed) == changes:
             kinds = {Declined if isinstance(error, GateRefusal) else type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
-            raise _joined(kind, [str(error) for error in errors])
+            is_restore = any(resource.kind == "records" for resource in failed)  # whose errors include their hints
+            raise _joined(kind, [str(error) for error in errors], as_lines=is_restore)
         raise PartialFailure(f"{len(failed)} of {changes} changes failed", [*sentences, *self._unmet])
 
 
-def _joined(kind: type[LogctlError], sentences: Sequence[str]) -> LogctlError:
+def _joined(kind: type[LogctlError], sentences: Sequence[str], *, as_lines: bool) -> LogctlError:
     message = "; ".join(dict.fromkeys(sentences))
     error = kind(message) if kind.__init__ is LogctlError.__init__ else OperationFailed(message)
-    if any("; " in sentence for sentence in sentences):
+    if as_lines:
         error.lines = tuple(dict.fromkeys(sentences))
     return error
 
