@@ -162,3 +162,18 @@ def test_the_preview_of_a_copy_names_the_live_groups(site):
     commit(site.bootstrap, site.topic, site.topic, 2)
     site.save()
     assert ["count as lag" in site.restore(f"--dry-run {option}") for option in ("", "--no-groups")] == [True, False]
+
+
+@pytest.mark.parametrize("partition", [0, 1])
+def test_a_merged_topic_is_neither_offered_nor_merged_again(site, partition):
+    restore, delete = recreate(site, options=f"--partitions {partition + 1}"), f"topic delete {site.topic} -y"
+    site.produce("xy", f"-p {partition}")
+    site.run(delete)
+    earlier, later = re.findall(r"`logctl ([^`]*)`", site.run(restore, 5))
+    for command in (f"{later} -y", f"{earlier} -y", delete):
+        site.run(command)
+    assert "--replace" not in site.run(restore)
+    assert "would reorder or double" in site.run(f"{later} -y", 5)
+    site.produce("z")
+    site.run(f"{earlier} -y")
+    assert (site.values(site.topic), settings(site)) == ("abcxyz", {})

@@ -5,7 +5,7 @@ Once this *joined point* exists, the successor can be emptied, and the rest is a
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import count, islice
@@ -17,7 +17,7 @@ from logctl.admin.restoring.target import batch_settings
 from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.producing.lanes import record_bytes
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_groups import with_readers
 from logctl.services.backup.admin.restore_records import PartitionRecords
@@ -44,6 +44,7 @@ from logctl.wire.records import NewRecord, build_batch
 
 _BATCH_BYTES: Final = 256 << 10
 _OBJECT_BYTES: Final = 4 << 20
+_SAMPLE_RECORDS: Final = 1000
 
 
 class RestoreContent(NamedTuple):
@@ -85,7 +86,11 @@ def _whole_point(name: str, point_id: str) -> TopicSource:
 
 
 def without_restored(
-    present: Iterable[PlacedRecord], saved: Callable[[], Iterator[PlacedRecord]], saved_ms: int
+    present: Iterable[PlacedRecord],
+    saved: Callable[[], Iterator[PlacedRecord]],
+    saved_ms: int,
+    *,
+    is_stopped: bool = True,
 ) -> Iterator[PlacedRecord]:
     """Yield a partition's records, except for those that an earlier restore of the `saved` records has written.
 
@@ -95,7 +100,7 @@ def without_restored(
     numbered: Iterator[tuple[int, NewRecord]] = enumerate(placed.record for placed in saved())
     (index, expected), may_skip = next(numbered, (0, None)), True
     for placed in present:
-        is_restored = placed.record == expected
+        is_restored = (may_skip or is_stopped) and placed.record == expected
         if not is_restored and may_skip and expected and placed.record.timestamp <= saved_ms:
             is_restored = any(record == placed.record for _, record in numbered)
             if not is_restored:
@@ -124,6 +129,20 @@ class TopicJoin:
         self._point_id = new_point_id(max(now_ms(), point_time_ms(successor["id"]) + 1))
         self._object_numbers = count()
         self._added_bytes = 0
+
+    def refuse_merged(self) -> None:
+        """Raise Declined if the successor has saved records elsewhere than at its beginning, which a join would move
+        or double. Only the first and the last records of each saved partition are looked for, to bound the memory."""
+        sample: set[int] = set()
+        for number in range(self._content.partition_count):
+            hashes = map(_record_hash, self._old_records(number))
+            sample.update(islice(hashes, _SAMPLE_RECORDS))
+            sample.update(deque(hashes, _SAMPLE_RECORDS))
+        if not sample.isdisjoint(map(_record_hash, self._new_records(is_stopped=False))):
+            raise Declined(
+                f"topic {self._name} already has records of this backup, which --replace would reorder or double",
+                "the topic is unchanged; for a copy of the backup, give --as NAME in place of --replace",
+            )
 
     def commit(self) -> None:
         """Write the new records in their final partitions, and add the joined point."""
@@ -161,7 +180,7 @@ class TopicJoin:
                 PartitionRecords(self._store, self._content.selected, number, self._on_damage), number
             )
 
-    def _new_records(self) -> Iterator[PlacedRecord]:
+    def _new_records(self, *, is_stopped: bool = True) -> Iterator[PlacedRecord]:
         source, starts = self._content.source, self._content.start_offsets
         partitions: list[SavedPartition] = [
             {**partition, "extents": extents_from(partition["extents"], starts.get(number, 0))}
@@ -171,7 +190,7 @@ class TopicJoin:
         saved_ms = point_time_ms(source["following"] or source["base"])
         for number in range(len(partitions)):
             present = self._decoded(PartitionRecords(self._store, unjoined, number, _refuse_new_damage), number)
-            yield from without_restored(present, partial(self._old_records, number), saved_ms)
+            yield from without_restored(present, partial(self._old_records, number), saved_ms, is_stopped=is_stopped)
 
     def _decoded(self, records: PartitionRecords, number: int) -> Iterator[PlacedRecord]:
         for batch in records.batches():
@@ -227,6 +246,11 @@ class TopicJoin:
             (_refuse_new_damage if run_of(damage.key) == self._point_id else self._on_damage)(damage)
         index = PointIndex(id=self._point_id, topics={self._name: topic})
         self._store.commit(point, index, {self._name: source["base"] or source["following"]})
+
+
+def _record_hash(placed: PlacedRecord) -> int:
+    key, value, headers, timestamp = placed.record
+    return hash((timestamp, key, value, *headers))
 
 
 def _refuse_new_damage(damage: BackupDamaged) -> NoReturn:

@@ -186,7 +186,10 @@ class _TopicRestore:
         try:
             self._guard.seal()
             successor = yield from save_successor(session, self._arguments["store"], self._name)
-            TopicJoin(session, self._store, self._content, successor, self._on_damage).commit()
+            join = TopicJoin(session, self._store, self._content, successor, self._on_damage)
+            if not self._is_unfinished:  # a stopped restore leaves its records among those of other producers
+                join.refuse_merged()
+            join.commit()
         except LogctlError:
             if not self._is_unfinished:
                 with suppress(LogctlError):  # the error then says that the topic stays closed

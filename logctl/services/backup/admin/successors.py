@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
@@ -119,7 +120,7 @@ def namesake_warnings(
     replaced = {point["replacement"]["topic_id"] for point in points if "replacement" in point}
     for topic_id, point in last_points.items():
         is_joined = topic_id in replaced and name in point["unfinished"]
-        if topic_id in (taken["topics"][name], kept_id) or is_joined or _continues_join(store, taken, point, name):
+        if topic_id in (taken["topics"][name], kept_id) or is_joined or _is_merged(store, taken, point, name):
             continue
         advice = f"if you need that topic, run `{command(whole_topic(point, name))}`"
         if name in point["unfinished"]:
@@ -133,11 +134,32 @@ def namesake_warnings(
         )
 
 
-def _continues_join(store: BackupStore, taken: Point, other: Point, name: str) -> bool:
-    """Return whether `other` is a joined point from which the taken topic was restored."""
-    if "replacement" in other and other["id"] < taken["id"]:
+def _is_merged(store: BackupStore, taken: Point, other: Point, name: str) -> bool:
+    """Return whether a restore has brought the records of the other topic into the taken topic."""
+    if other["id"] < taken["id"]:
         with suppress(BackupDamaged):
-            return is_restored_from(store, _topic(store, taken, name), _topic(store, other, name))
+            whole, part = _topic(store, taken, name), _topic(store, other, name)
+            if "replacement" in other and is_restored_from(store, whole, part):
+                return True
+            return record_count(whole) >= record_count(part) and _has_last_records(store, whole, part)
+    return False
+
+
+def _has_last_records(store: BackupStore, whole: SavedTopic, part: SavedTopic) -> bool:
+    """Return whether `whole` has, in any partition, the last record of each partition of `part`."""
+    missing = {
+        (record.timestamp, record.key, record.value)
+        for partition in part["partitions"]
+        for record in deque(saved_records(store, partition["extents"][-1:]), 1)
+    }
+    if not missing:
+        return False
+    newest_ms = max(timestamp for timestamp, _, _ in missing)
+    extents = (extent for extent in extents_of([whole]) if extent["oldest_ms"] <= newest_ms)
+    for record in saved_records(store, sorted(extents, key=lambda extent: -extent["oldest_ms"])):
+        missing.discard((record.timestamp, record.key, record.value))
+        if not missing:
+            return True
     return False
 
 
