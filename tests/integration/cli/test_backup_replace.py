@@ -71,15 +71,17 @@ def test_a_used_topic_is_replaced_on_request_and_no_group_skips_a_record(site, o
     site.run("backup verify")
 
 
-def test_an_accidental_successor_is_refused_with_commands_that_restore_both_topics(site):
-    restore = recreate(site, "x")
+def test_accidental_successors_are_refused_with_commands_that_restore_all_topics(site):
+    recreate(site, "xy")
+    restore = recreate(site, "z")
     site.run(f"topic delete {site.topic} -y")
     refusal = site.run(restore, 5)
-    assert "3 records and a later topic with 1 record" in refusal
-    earlier, later = re.findall(r"`logctl ([^`]*)`", refusal)
-    assert advised(site.run(f"{later} -y")) == f"{earlier} -y"
-    site.run(f"{earlier} -y")
-    assert site.values(site.topic) == "abcx"
+    assert "1 record, then 2 records, then 3 records" in refusal
+    newest, middle, oldest = re.findall(r"`logctl ([^`]*)`", refusal)
+    assert advised(site.run(f"{newest} -y")) == f"{middle} -y"
+    assert advised(site.run(f"{middle} -y")) == f"{oldest} -y"
+    site.run(f"{oldest} -y")
+    assert site.values(site.topic) == "abcxyz"
 
 
 @pytest.mark.parametrize(("options", "code"), [("", 0), ("--config retention.ms=1d", 0), ("--partitions 2", 5)])
@@ -169,7 +171,7 @@ def test_a_merged_topic_is_neither_offered_nor_merged_again(site, partition):
     restore, delete = recreate(site, options=f"--partitions {partition + 1}"), f"topic delete {site.topic} -y"
     site.produce("xy", f"-p {partition}")
     site.run(delete)
-    earlier, later = re.findall(r"`logctl ([^`]*)`", site.run(restore, 5))
+    later, earlier = re.findall(r"`logctl ([^`]*)`", site.run(restore, 5))
     for command in (f"{later} -y", f"{earlier} -y", delete):
         site.run(command)
     assert "--replace" not in site.run(restore)

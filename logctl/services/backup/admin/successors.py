@@ -69,18 +69,23 @@ def refuse_accidental_successor(
     known = [point for point in points if point["id"] <= source["base"]]
     if source["until_ms"] is not None or len(namesakes(known, name)) < 2:
         return
-    taken = known[-1]
+    candidates = [known[-1]]
     with suppress(BackupDamaged):
         for later, earlier in pairwise(used_namesakes(known, name, store.index)):
             if not _seems_accidental(store, known, name, later, earlier):
-                return
-            if record_count(_topic(store, earlier, name)) > record_count(_topic(store, taken, name)):
-                raise Declined(
-                    f"topic {name} was deleted and created again, perhaps by a client: the store has an earlier topic "
-                    f"with {_size(store, earlier, name)} and a later topic with {_size(store, taken, name)}",
-                    f"for the earlier topic, run `{command(whole_topic(earlier, name))}`; for the later topic, run "
-                    f"`{command(source)}`; for the records of both, run the second command and then the first",
-                )
+                break
+            if not any(_is_merged(store, point, earlier, name) for point in candidates):
+                candidates.append(earlier)
+    taken, *lost = candidates
+    if any(record_count(_topic(store, point, name)) > record_count(_topic(store, taken, name)) for point in lost):
+        sizes = ", then ".join(_size(store, point, name) for point in candidates)
+        sources = [source, *(whole_topic(point, name) for point in lost)]
+        raise Declined(
+            f"topic {name} was deleted and created again, perhaps by a client: the store has {len(candidates)} topics "
+            f"of that name, from the newest to the oldest with {sizes}",
+            "for a single topic, run only its command; for all records, run the commands in this order: "
+            + ", then ".join(f"`{command(each)}`" for each in sources),
+        )
 
 
 def _seems_accidental(store: BackupStore, points: Sequence[Point], name: str, later: Point, earlier: Point) -> bool:
@@ -118,7 +123,7 @@ def namesake_warnings(
     taken = next(point for point in points if point["id"] == (source["base"] or source["following"]))
     last_points = {point["topics"][name]: point for point in points if name in point["topics"]}
     replaced = {point["replacement"]["topic_id"] for point in points if "replacement" in point}
-    for topic_id, point in last_points.items():
+    for topic_id, point in reversed(last_points.items()):  # the order in which the commands must run
         is_joined = topic_id in replaced and name in point["unfinished"]
         if topic_id in (taken["topics"][name], kept_id) or is_joined or _is_merged(store, taken, point, name):
             continue
