@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
 
 _SIGNS: Final = (MARKER_SETTING, "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms")
+_ONLY_SAVED: Final = "the topic's newest records are then only in the backup"
 
 
 class ClosedTopic(NamedTuple):
@@ -37,6 +38,7 @@ class _KnownRestore(NamedTuple):
     replace_command: str
     final_changes: Mapping[str, str | None] | None = None
     met_producer: bool = False
+    replaces: bool = False
 
 
 def closed_topics(cluster: Cluster, names: Collection[str], deadline: Deadline) -> list[ClosedTopic]:
@@ -65,7 +67,7 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
     stopped = plans[-1] if plans and plans[-1].outcome != "done" else None
     own = stopped if stopped and not stopped.is_foreign else None
     purpose, restore = topic.purpose, _known_restore(own, topic.name)
-    remedies = list(_ways_to_give_up(topic, restore.final_changes))
+    remedies = list(_ways_to_give_up(topic, restore))
     hints = [] if stopped else [f"check first that the {purpose} is not running on another machine"]
     if restore.met_producer:
         hints.append("a producer has written to the topic: stop the topic's clients, and then finish the restore")
@@ -102,6 +104,7 @@ def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
                 arguments.get("replace_command", command),
                 {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]},
                 any(error.startswith(OTHER_PRODUCER) for error in record.step(number).errors),
+                arguments.get("replace", False),
             )
     return _KnownRestore(command)
 
@@ -128,11 +131,16 @@ def _states(topic: ClosedTopic) -> Iterator[str]:
         yield "interim settings keep records from expiring or being compacted"
 
 
-def _ways_to_give_up(topic: ClosedTopic, final_changes: Mapping[str, str | None] | None) -> Iterator[Remedy]:
+def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Remedy]:
+    final_changes = restore.final_changes
     is_interim, changes = has_interim_settings(topic.configs), unmarking(topic.configs)
     label = "give up, and reopen the topic"
     if is_interim and final_changes:
         label, changes = "give up, and use the topic with its final settings", {**changes, **final_changes}
+    if is_interim and restore.replaces:
+        label += f" ({_ONLY_SAVED})"
+    elif is_interim and not final_changes:
+        label += f" (after --replace, {_ONLY_SAVED})"
     values = {name: value for name, value in changes.items() if value is not None}
     unset = sorted(changes.keys() - values.keys())
     if values:

@@ -70,3 +70,14 @@ def test_giving_up_never_leaves_the_cleanup_policy_to_a_guess():
     assert finish["command"] == "logctl backup restore --topic orders --replace"
     assert give_up["arguments"]["settings"] == final
     assert set(give_up["arguments"]["delete_config"]) == topic.configs.keys() - final.keys()
+
+
+@pytest.mark.parametrize("replaces", [False, True])
+def test_giving_up_a_replacement_says_where_the_newest_records_are(replaces):
+    interim = {**KEPT_SETTINGS, "message.timestamp.before.max.ms": INTERIM_TIMESTAMP_LIMIT}
+    topic = ClosedTopic("orders", {**interim, **marked({}, "restore")})
+    arguments = {"topic": {"name": "orders", "configs": {}}, "interim_configs": interim, "replace": replaces}
+    step = {"arguments": arguments, "about": [{"kind": "records", "name": "of topic orders"}]}
+    _, give_up = closed_topic_cause(topic, [JournalledPlan("abc", {"plan": {"steps": [step]}})])["remedies"]
+    assert ("only in the backup" in str(give_up)) == replaces
+    assert "after --replace" in str(closed_topic_cause(topic, [])["remedies"])
