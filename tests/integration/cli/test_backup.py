@@ -135,7 +135,7 @@ def test_a_refused_or_excluded_topic_does_not_block_the_others(site):
     assert site.points()[0]["topics"] == [site.topic, lost, unwanted]
     site.unsaved(f"topic delete {lost} {unwanted}")
     assert f"topic {site.topic} is not restored" in site.run("backup restore --exclude *-unwanted --dry-run", 5)
-    assert json.loads(site.run("backup restore --dry-run --exit-code -o json", 5))["title"] == "restore 2 topics"
+    assert json.loads(site.run("backup restore --dry-run --exit-code -o json", 5))["title"] == "restore 2 of 3 topics"
     [refusal] = json.loads(site.run("backup restore --exclude *-unwanted -o json", 4))["remaining"]
     assert refusal["fields"] == {"topic": site.topic}
     assert site.run(f"topic list {site.topic}-* -o name").split() == [lost, unsaved]

@@ -91,6 +91,8 @@ class RestoreRequest(NamedTuple):
             warnings += namesake_warnings(store, points, source, self._replace_command(session), kept_id)
         warnings += application_warnings(session, store, [step for plan in plans for step in plan.steps])
         title = plans[0].title if len(plans) == 1 else f"restore {counted(len(plans), 'topic')}"
+        if refused:
+            title = f"restore {len(plans)} of {len(plans) + len(refused)} topics"
         last_used = max(source["following"] or source["base"] for source in sources)
         schemas = self._schemas(session, store, points, last_used, accepted)
         # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
