@@ -30,7 +30,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
-from logctl.common.private_folders import open_private
+from logctl.common.system.private_folders import open_private
 from logctl.tier.names import METADATA_TOPIC
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from logctl.common.fsync import fsync
+from logctl.common.system.fsync import fsync
 
 
 def atomic_write(path: Path, content: str | bytes, mode: int = 0o666, *, durable: bool = False) -> None:

@@ -98,7 +98,7 @@ def format_node(
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
     `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with; their directories are closed to other
     local users. `credentials`: more such passwords, already salted. Raises LogctlError."""
-    from logctl.common.private_folders import close_all_if_unused
+    from logctl.common.system.private_folders import close_all_if_unused
     from logctl.engine.storage.first_users import first_users  # hashlib loads OpenSSL, which a node need not wait for
 
     settings = Settings.of(entries)

@@ -14,7 +14,7 @@ from typing import Final
 
 from logctl.common.errors import OperationFailed
 from logctl.common.metrics_listener import METRICS_USER, parse_address
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local import known_folders
 from logctl.local.local_nodes import write_private
 from logctl.local.secured_folder import ADMIN

@@ -13,9 +13,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.common import folders
 from logctl.common.node_description import DESCRIPTION, LocalNode
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system import folders
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local import local_nodes
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY, read_document
 

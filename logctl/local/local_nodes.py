@@ -25,11 +25,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl.common import folders
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.node_description import DESCRIPTION, LocalNode
-from logctl.common.process_lock import lock_holder
 from logctl.common.reserve_file import write_with_reserve
+from logctl.common.system import folders
+from logctl.common.system.process_lock import lock_holder
 from logctl.local.node_engines import APACHE_FOLDER, engine_of, load_engines
 
 APACHE_PREFIX: Final = ".logctl-apache."

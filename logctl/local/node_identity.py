@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import Declined, OperationFailed
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local import local_nodes
 from logctl.security.exposure import protocols_of
 

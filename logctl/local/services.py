@@ -24,10 +24,10 @@ from itertools import chain, count
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.common import folders
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
-from logctl.common.private_folders import make_private_folder
-from logctl.common.process_lock import lock_holder, take_lock
+from logctl.common.system import folders
+from logctl.common.system.private_folders import make_private_folder
+from logctl.common.system.process_lock import lock_holder, take_lock
 from logctl.local.local_nodes import write_private
 
 DEFAULT_IDENTITIES: Final = {"registry": "_schemas", "connect": "logctl-connect", "flink": "flink", "sql": "sql"}

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common import metrics_listener
 from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local import local_nodes, start_options
 from logctl.local.secured_folder import is_secured, make_private
 from logctl.local.start_options import StartOptions

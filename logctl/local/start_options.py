@@ -17,9 +17,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.common.metrics_listener import SETTING, parse_address
-from logctl.common.private_folders import make_private_folder
 from logctl.common.reserve_file import FREE_SPACE_HINT, NO_SPACE
 from logctl.common.shorthands import with_synonyms
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import write_private
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY

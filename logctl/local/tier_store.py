@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.private_folders import make_log_directory
+from logctl.common.system.private_folders import make_log_directory
 from logctl.local import start_options
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, choose, given_settings, store_in

@@ -13,7 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl.common.fsync import fsync, fsync_folder, start_writeback
+from logctl.common.system.fsync import fsync, fsync_folder, start_writeback
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 
 _PARTIAL: Final = re.compile(r"(.+?)(\.[0-9a-f]{16})?\.partial")

@@ -15,7 +15,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, suppre
 from pathlib import Path
 
 from logctl.common.errors import Declined
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 
 
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:

@@ -45,9 +45,9 @@ from logctl.admin.changes.executor import Recorder
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, LogctlError, UsageError
-from logctl.common.folders import state_home
-from logctl.common.fsync import fsync, fsync_folder
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.folders import state_home
+from logctl.common.system.fsync import fsync, fsync_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"

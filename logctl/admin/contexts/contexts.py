@@ -34,8 +34,8 @@ from typing import Any, Final, NamedTuple
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_stream
-from logctl.common.folders import NoHome, config_home
-from logctl.common.private_folders import make_private_folder, open_private
+from logctl.common.system.folders import NoHome, config_home
+from logctl.common.system.private_folders import make_private_folder, open_private
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")

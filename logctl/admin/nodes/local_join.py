@@ -33,7 +33,7 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, Declined, OperationFailed, UsageError
 from logctl.common.files.properties import escaped
 from logctl.common.ports import free_port
-from logctl.common.private_folders import close_if_unused, make_private_folder
+from logctl.common.system.private_folders import close_if_unused, make_private_folder
 from logctl.local import lifecycle, local_cluster, local_nodes, start_options
 from logctl.local.bundled.settings import checked_entries, new_member, read_settings, supported_features
 from logctl.local.bundled.several_nodes import prepare, start_of

@@ -142,7 +142,7 @@ def _close_outer_folders(folder: Path, flags: StartFlags, reporter: Reporter) ->
     of them. Only directories that this command names are created: a volume may be not mounted."""
     if not admin_properties(folder).exists():
         return
-    from logctl.common.private_folders import close_if_unused
+    from logctl.common.system.private_folders import close_if_unused
     from logctl.tier.store_url import parse_url
 
     stored, given = load(folder), {entry.name: entry.text for entry in given_settings(flags.settings)}

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 import logctl
-from logctl.common.folders import NoHome, config_home
+from logctl.common.system.folders import NoHome, config_home
 
 ENDINGS: Final = (".yaml", ".yml")
 

@@ -18,7 +18,7 @@ from logctl.admin.nodes.secured_folder import CERTIFICATE_DAYS, make_admin
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local.secured_folder import ADMIN, admin_properties
 from logctl.security.secrets import Secret
 

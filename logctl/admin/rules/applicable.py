@@ -12,7 +12,7 @@ from logctl.admin.sharing.topics import RULES_TOPIC, TEAM_TOPICS, discover_in, t
 from logctl.client.connection.client import parse_addresses
 from logctl.client.connection.link import Address
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
-from logctl.common.folders import NoHome, state_home
+from logctl.common.system.folders import NoHome, state_home
 
 
 def has_rules_topic(session: Session) -> bool:

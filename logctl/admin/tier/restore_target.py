@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 
 from logctl.admin.tier.restore_selection import PartitionSelection
 from logctl.common.atomic_write import atomic_write
-from logctl.common.folders import state_home
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.folders import state_home
+from logctl.common.system.private_folders import make_private_folder
 from logctl.wire.primitives import uuid_text
 
 

@@ -25,8 +25,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError
-from logctl.common.folders import NoHome, cache_home, config_home
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.folders import NoHome, cache_home, config_home
+from logctl.common.system.private_folders import make_private_folder
 
 TREE: Final = Path(__file__).with_name("tree.json")
 _FRESH_S: Final = 30.0

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from logctl.cli.local.terminal import TERMINAL
 from logctl.common.errors import LogctlError
-from logctl.common.folders import NoHome
+from logctl.common.system.folders import NoHome
 from logctl.local import lifecycle, local_nodes
 from logctl.local.start_flags import SERVICES_FILE, StartFlags
 

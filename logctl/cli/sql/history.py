@@ -13,8 +13,8 @@ from prompt_toolkit.history import History
 
 from logctl.cli.shell.output import warn
 from logctl.common.files.text import reason
-from logctl.common.folders import NoHome, state_home
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.folders import NoHome, state_home
+from logctl.common.system.private_folders import make_private_folder
 
 KEPT_STATEMENTS: Final = 1000
 _READ_BYTES_MAX: Final = 4 << 20

@@ -70,7 +70,7 @@ def run_command(
       logctl sql run -C prod --state-dir /var/lib/logctl-sql --memory 2GiB
     """
     from logctl.admin.contexts.services import service_settings
-    from logctl.common import folders
+    from logctl.common.system import folders
     from logctl.services.registry.plugin import REGISTRY
     from logctl.services.sql.model.packages import require_sql_packages
 

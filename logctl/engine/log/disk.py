@@ -26,9 +26,9 @@ from threading import Lock
 from typing import Any, Protocol
 
 from logctl.common.errors import LogctlError
-from logctl.common.fsync import fsync
-from logctl.common.private_folders import make_log_directory
 from logctl.common.reserve_file import NO_SPACE, fill_reserve, reserved_bytes, with_reserve
+from logctl.common.system.fsync import fsync
+from logctl.common.system.private_folders import make_log_directory
 
 Buffer = bytes | bytearray | memoryview
 

@@ -9,8 +9,8 @@ from socket import gethostname
 from typing import Any, Final
 
 from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.common.private_folders import make_log_directory
-from logctl.common.process_lock import lock_holder, take_lock
+from logctl.common.system.private_folders import make_log_directory
+from logctl.common.system.process_lock import lock_holder, take_lock
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import Disk
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet

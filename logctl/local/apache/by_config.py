@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.private_folders import open_private
+from logctl.common.system.private_folders import open_private
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
 from logctl.local import local_cluster, local_nodes, start_options

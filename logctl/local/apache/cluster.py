@@ -29,8 +29,8 @@ from typing import Final, Protocol
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.node_description import LocalNode, publish, withdraw
-from logctl.common.private_folders import make_private_folder, open_private
-from logctl.common.process_lock import lock_holder
+from logctl.common.system.private_folders import make_private_folder, open_private
+from logctl.common.system.process_lock import lock_holder
 from logctl.local import local_nodes
 from logctl.local.apache.layout import ApacheMember, files_of
 from logctl.local.apache.node import ApacheNode

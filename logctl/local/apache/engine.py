@@ -13,8 +13,8 @@ from logctl.common.errors import OperationFailed
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.node_description import LocalNode
 from logctl.common.ports import distinct_ports
-from logctl.common.private_folders import open_private
 from logctl.common.process_log import ProcessLog
+from logctl.common.system.private_folders import open_private
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local import local_nodes, start_options
 from logctl.local.apache import cluster, layout

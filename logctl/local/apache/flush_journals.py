@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from logctl.common.process_lock import take_lock
+from logctl.common.system.process_lock import take_lock
 
 
 def replay_flush_journals(log_dirs: str) -> None:

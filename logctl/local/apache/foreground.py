@@ -12,7 +12,7 @@ from pathlib import Path
 
 from logctl.common.errors import UsageError
 from logctl.common.identifiers import new_cluster_id
-from logctl.common.private_folders import close_all_if_unused
+from logctl.common.system.private_folders import close_all_if_unused
 from logctl.engine.config.config_file import read_config
 from logctl.local import local_nodes
 from logctl.local.apache import tiering

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.local import node_identity, start_options

@@ -21,7 +21,7 @@ from logctl.common.errors import OperationFailed
 from logctl.common.files.properties import escaped
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.ports import refuse_taken
-from logctl.common.private_folders import make_private_folder, open_private
+from logctl.common.system.private_folders import make_private_folder, open_private
 from logctl.local.apache.flush_journals import replay_flush_journals
 from logctl.local.apache.scripts import run_tool
 from logctl.local.jvm.jdk import java_command, java_environment, performance_flags

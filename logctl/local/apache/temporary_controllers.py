@@ -19,7 +19,7 @@ from typing import Final
 from logctl.common.errors import UsageError
 from logctl.common.files import properties
 from logctl.common.node_description import LocalNode
-from logctl.common.private_folders import open_private
+from logctl.common.system.private_folders import open_private
 from logctl.local.apache.layout import files_of
 from logctl.local.apache.node import MAIN_CLASS, ending_with_parent
 from logctl.local.jvm.jdk import java_environment

@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed
-from logctl.common.process_lock import lock_holder
+from logctl.common.system.process_lock import lock_holder
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.bundled.process import local_entries
 from logctl.local.local_nodes import log_dir_of

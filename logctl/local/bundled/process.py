@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING
 
 from logctl.common.detached import Detached
 from logctl.common.errors import OperationFailed
-from logctl.common.private_folders import open_private
 from logctl.common.process_log import ProcessLog
+from logctl.common.system.private_folders import open_private
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.local_nodes import data_flag
 

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.identifiers import new_uuid
-from logctl.common.process_lock import lock_holder
+from logctl.common.system.process_lock import lock_holder
 from logctl.engine.broker.metadata.loader import DIRECTORY
 from logctl.engine.components import controller_rules
 from logctl.engine.config.config_file import read_config

@@ -10,7 +10,7 @@ import fcntl
 import shutil
 from pathlib import Path
 
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local.jvm.maven import MavenRequest, Progress, copy_artifacts
 
 

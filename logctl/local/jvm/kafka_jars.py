@@ -18,9 +18,9 @@ import shlex
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.common import folders
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system import folders
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.local.jvm.jdk import java
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, find_maven

@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from logctl.common import folders
 from logctl.common.errors import OperationFailed
+from logctl.common.system import folders
 from logctl.local.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress
 

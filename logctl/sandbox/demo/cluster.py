@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.common.folders import user_folders
 from logctl.common.ports import distinct_ports
+from logctl.common.system.folders import user_folders
 from logctl.local import known_folders, local_nodes
 
 NODES: Final = 3

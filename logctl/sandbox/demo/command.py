@@ -12,7 +12,7 @@ import sys
 import threading
 
 from logctl.admin.changes import journal
-from logctl.common.folders import state_home
+from logctl.common.system.folders import state_home
 
 
 def _exit_at_end_of(descriptor: int) -> None:

@@ -38,8 +38,8 @@ from logctl.admin.wording import counted
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
-from logctl.common.folders import user_folders
 from logctl.common.ports import free_port
+from logctl.common.system.folders import user_folders
 from logctl.local import local_nodes
 from logctl.local.bundled.ephemeral import SETTINGS
 from logctl.local.bundled.settings import new_layout

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from logctl.common.folders import user_folders
+from logctl.common.system.folders import user_folders
 
 
 @pytest.mark.parametrize("umask", [0o000, 0o077])

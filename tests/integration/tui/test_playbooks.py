@@ -7,7 +7,7 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.dashboard import dashboard
 
-from logctl.common.folders import config_home
+from logctl.common.system.folders import config_home
 
 
 @pytest.fixture(scope="module")

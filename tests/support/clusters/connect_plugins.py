@@ -12,7 +12,7 @@ from typing import Final
 import pytest
 from support.clusters.apache import QUICK_FLAGS
 
-from logctl.common import folders
+from logctl.common.system import folders
 from logctl.local.jvm import kafka_jars
 from logctl.services.connect.server import KAFKA_VERSION
 from logctl.services.connect.server.plugins import install_plugin, is_installed, plugin_source

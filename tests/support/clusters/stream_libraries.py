@@ -17,7 +17,7 @@ from typing import Final
 
 import pytest
 
-from logctl.common import folders
+from logctl.common.system import folders
 from logctl.local import apache
 from logctl.local.jvm.kafka_jars import LOG4J
 

@@ -18,7 +18,7 @@ from support.clusters.apache import QUICK_FLAGS
 from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.common import folders
+from logctl.common.system import folders
 from logctl.local import apache
 
 RELEASE: Final = os.environ.get("ZOOKEEPER_KAFKA", "3.9.1")

@@ -19,7 +19,7 @@ from logctl.admin.sharing.topics import DECLARATIONS, STATE_TOPIC, TEAM_TOPICS, 
 from logctl.client.routing import Cluster
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.common.folders import NoHome, state_home
+from logctl.common.system.folders import NoHome, state_home
 
 if TYPE_CHECKING:
     from logctl.admin.sharing.tables import DocumentTable

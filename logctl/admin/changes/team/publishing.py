@@ -27,7 +27,7 @@ from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, NotFound
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 
 Entry = Mapping[str, Any]
 

@@ -15,7 +15,7 @@ from logctl.admin.sharing.topics import discover_ahead
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, UsageError
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 
 SHARED_TIMEOUT_S: Final = 5.0
 UNSHARED_TIMEOUT_S: Final = 1.5

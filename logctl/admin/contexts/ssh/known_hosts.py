@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.patterns import matches
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder
 
 _SSH_PORT: Final = 22
 SYSTEM_FILE: Final = Path("/etc/ssh/ssh_known_hosts")

@@ -18,8 +18,8 @@ from logctl.admin.restoring.target import OtherRecords, TargetRecords
 from logctl.client.positions import Range, ranges
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, LogctlError
-from logctl.common.folders import state_home
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.folders import state_home
+from logctl.common.system.private_folders import make_private_folder
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.model.selection import TopicSource

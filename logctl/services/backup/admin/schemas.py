@@ -12,8 +12,8 @@ from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
-from logctl.common.folders import state_home
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system.folders import state_home
+from logctl.common.system.private_folders import make_private_folder
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
 from logctl.services.backup.admin.needed_schemas import needed_subjects
 from logctl.services.backup.model.points import Point

@@ -23,9 +23,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.common import folders
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.private_folders import make_private_folder
+from logctl.common.system import folders
+from logctl.common.system.private_folders import make_private_folder
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
 from logctl.services.connect.server import KAFKA_VERSION
 from logctl.services.connect.server.archives import unpack

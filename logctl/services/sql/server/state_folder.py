@@ -27,10 +27,10 @@ import duckdb
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.common.errors import OperationFailed
-from logctl.common.fsync import fsync, fsync_folder
-from logctl.common.private_folders import make_private_folder
-from logctl.common.process_lock import take_lock
 from logctl.common.stored_fields import StoredFields
+from logctl.common.system.fsync import fsync, fsync_folder
+from logctl.common.system.private_folders import make_private_folder
+from logctl.common.system.process_lock import take_lock
 from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
