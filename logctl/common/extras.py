@@ -34,24 +34,26 @@ def _is_installed(module: str) -> bool:
 
 def install_command(*packages: str) -> str:
     """The shell's line that adds the packages to logctl, in the way in which logctl was installed."""
-    import shlex
     import shutil
     import sysconfig
     from importlib.util import find_spec
     from pathlib import Path
 
+    from logctl.common.system import shell_words
+
     packages, environment = tuple(map(_with_upper_bound, packages)), Path(sys.prefix)
     if _is_executable():
-        return shlex.join(["packaging/executable", "dist/logctl", *packages]) + _IN_CHECKOUT
+        return shell_words.join(["packaging/executable", "dist/logctl", *packages]) + _IN_CHECKOUT
     if sys.prefix == sys.base_prefix and Path(sysconfig.get_path("stdlib"), "EXTERNALLY-MANAGED").exists():
-        return f"python3 -m venv .venv && {shlex.join(['.venv/bin/pip', 'install', '.[all]', *packages])}{_IN_CHECKOUT}"
+        install = shell_words.join([".venv/bin/pip", "install", ".[all]", *packages])
+        return shell_words.chain(["python3 -m venv .venv", install]) + _IN_CHECKOUT
     if (environment / "pipx_metadata.json").exists():
-        return shlex.join(["pipx", "inject", environment.name, *packages])
+        return shell_words.join(["pipx", "inject", environment.name, *packages])
     if find_spec("pip") is not None:
-        return shlex.join([sys.executable, "-m", "pip", "install", *packages])
+        return shell_words.program_line(sys.executable, "-m", "pip", "install", *packages)
     if shutil.which("uv") is not None:
-        return shlex.join(["uv", "pip", "install", "--python", sys.executable, *packages])
-    return shlex.join(["pip", "--python", sys.executable, "install", *packages])
+        return shell_words.join(["uv", "pip", "install", "--python", sys.executable, *packages])
+    return shell_words.join(["pip", "--python", sys.executable, "install", *packages])
 
 
 def _is_executable() -> bool:

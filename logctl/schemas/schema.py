@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import threading
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Self
 
 from logctl.common.errors import UsageError
 from logctl.common.extras import install_command
+from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
     from logctl.schemas.comparison import Mismatch
@@ -110,7 +110,7 @@ class Schema:
 def ambiguity_hint(subject: str, version: int) -> str:
     """Returns the remedy for a version whose schema has an `ambiguity`."""
     return (
-        f"if records have these types, run `logctl schema delete {shlex.quote(subject)} --version {version}` and "
+        f"if records have these types, run `logctl schema delete {shell_words.quote(subject)} --version {version}` and "
         "restart the producers, which must register the schema again; for producers that use the latest version, run "
         "`logctl schema register`. Records with the old id stay ambiguous"
     )

@@ -12,6 +12,7 @@ from logctl.admin.acls.rules import OPERATIONS, Rule, rule_from
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.wording import counted, listed
+from logctl.common.system import shell_words
 
 _SHOWN: Final = 8
 
@@ -83,7 +84,7 @@ def _kept_warning(group: Sequence[_KeptAccess]) -> Consequence:
         kind, state, advice = "access-kept", "allowed", _ending_advice(group)
     else:
         kind, state = "access-withheld", "denied"
-        advice = f"to lift the denial: {' && '.join(acl_command('revoke', rule) for rule in deciding)}"
+        advice = f"to lift the denial: {shell_words.chain([acl_command('revoke', rule) for rule in deciding])}"
     message = f"{first.principal}: {names} on {first.resource} stays {state} (by: {listed(deciding, 1)})"
     requested = dict.fromkeys(str(access.requested) for access in group)
     return warning(kind, message, advice, acls=list(requested), decided_by=str(deciding[0]))
@@ -107,7 +108,7 @@ def _ending_advice(group: Sequence[_KeptAccess]) -> str:
         acl_command(verb, rule, ["all"] if verb == "grant" and "all" in operations else [*dict.fromkeys(operations)])
         for (verb, rule), operations in commands.items()
     ]
-    return f"to end the access: {' && '.join(lines)}" if lines else ""
+    return f"to end the access: {shell_words.chain(lines)}" if lines else ""
 
 
 def left_open(transition: AclTransition) -> Iterator[Consequence]:

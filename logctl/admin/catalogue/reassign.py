@@ -106,12 +106,11 @@ def show(
 
 
 def _report(session: Session, arguments: dict[str, Any], save: str | None) -> View:
-    from shlex import quote
-
     from logctl.admin.moves.continuation import ContinuableMoves
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
     from logctl.admin.topics.matching import MatchingChange
+    from logctl.common.system.shell_words import quote
 
     moves = execute.operation(arguments)
     if isinstance(moves, MatchingChange):

@@ -110,7 +110,7 @@ class CatalogueEntry:
 
     def command_line(self, arguments: Mapping[str, Any]) -> str:
         """Return the shell's line with these arguments."""
-        from logctl.admin.listings import shell_words
+        from logctl.common.system import shell_words
 
         given = self._converted(arguments)
         positional: list[str] = []

@@ -20,7 +20,6 @@ from logctl.admin.clients.survey import (
 )
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.listing import View
 from logctl.admin.quotas.quotas import LIMITS, in_order, list_quotas
 from logctl.admin.topics.topics import TopicSelection, list_topics
@@ -30,6 +29,7 @@ from logctl.client.admin.clients import ClientFilter
 from logctl.client.names import is_internal
 from logctl.client.positions import TopicPartition, ranges
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.system import posix_shell
 from logctl.security.quotas import QuotaEntity, client, matches
 
 _GROUPS_EVERY_S: Final = 10.0
@@ -144,7 +144,7 @@ def client_item(seen: SeenClient, quotas: _Quotas) -> ListedClient:
     names = seen.client_id, seen.user, seen.address, seen.software
     is_measured = seen.is_measured
     return {
-        "name": shell_words.join(name for name in names if name is not None) or "<others>",
+        "name": posix_shell.join(name for name in names if name is not None) or "<others>",
         "user": seen.user,
         "client_id": seen.client_id,
         "address": seen.address,

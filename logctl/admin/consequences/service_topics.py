@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from shlex import quote
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
@@ -14,6 +13,7 @@ from logctl.admin.sharing.topics import JOURNAL_TOPIC
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.streams_ownership import CHANGELOG
+from logctl.common.system.shell_words import quote
 from logctl.tier.names import METADATA_TOPIC
 
 _POLICY: Final = "cleanup.policy"

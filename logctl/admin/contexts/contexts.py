@@ -34,6 +34,7 @@ from typing import Any, Final, NamedTuple
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_stream
+from logctl.common.system import shell_words
 from logctl.common.system.folders import NoHome, config_home
 from logctl.common.system.private_folders import make_private_folder, open_private
 
@@ -72,7 +73,7 @@ class Context(NamedTuple):
         """Return the route as options of `context add`, without the proxy's password; empty for direct connections."""
         options = [("--ssh", self.ssh), ("--proxy", self.proxy)]
         options += [("--map-address", "=".join(pair)) for pair in self.address_map.items()]
-        return " ".join(f"{option} {shlex.quote(value)}" for option, value in options if value)
+        return " ".join(f"{option} {shell_words.quote(value)}" for option, value in options if value)
 
 
 _KNOWN: Final[dict[str, tuple[str, ...]]] = {

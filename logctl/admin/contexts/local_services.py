@@ -7,7 +7,6 @@ the usual one has died or was stopped.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
@@ -16,6 +15,7 @@ from logctl.admin.contexts.contexts import routed_contexts
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import ServiceKind, service_commands
+from logctl.common.system import shell_words
 from logctl.local.services import DEFAULT_IDENTITIES, LocalService, all_services, remembered_services
 
 
@@ -94,7 +94,7 @@ def restart_hint(service: LocalService) -> str:
     """For a service that has died."""
     forget = f"or remove it from `logctl service list` with `logctl service stop {service.name}`"
     if service.data is not None:
-        return f"start the service with `logctl up --data {shlex.quote(service.data)} --detach`, {forget}"
+        return f"start the service with `logctl up --data {shell_words.quote(service.data)} --detach`, {forget}"
     if (command := service_commands().get(service.kind)) and command.runs_between_clusters:
         line = f"{run_command_of(service.kind)} --name {service.name} --detach"
         return f"start the service with `{line}` and its previous options, {forget}"
@@ -104,4 +104,4 @@ def restart_hint(service: LocalService) -> str:
         words += ["--port", str(port)]
     if service.kind in KINDS and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
         words += [word.format(service.identity) for word in KINDS[service.kind].identity_option]
-    return f"start the service with `{shlex.join(words)} --detach` and its other previous options, {forget}"
+    return f"start the service with `{shell_words.join(words)} --detach` and its other previous options, {forget}"

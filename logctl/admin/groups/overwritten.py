@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from shlex import quote
 from typing import Final
 
 from logctl.admin.changes.aims import contested
@@ -21,6 +20,7 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import StalePlan
+from logctl.common.system import shell_words
 
 _LONGEST_INTERVAL_S: Final = 12.0
 """The next commit of a client that commits less often is not waited for."""
@@ -79,10 +79,10 @@ def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
     if not moved:
         return
     old = {change.resource.name: (change.before or {}).get("offsets", {}) for change in changes}
-    rows = [quote(",".join(map(str, (name, *place(key), old[name][key])))) for name in old for key in old[name]]
+    rows = [",".join(map(str, (name, *place(key), old[name][key]))) for name in old for key in old[name]]
     hint = "there were no offsets before the change; `logctl group delete-offsets` removes the present offsets"
     if rows:
         reset = find("group", "reset").command_line({"groups": [name for name in old if old[name]], "from_file": "-"})
-        command = f"printf '%s\\n' {' '.join(rows)} | {reset} -y"
+        command = f"{shell_words.print_lines(rows)} | {reset} -y"
         hint = f"to return to the old offsets anyway, stop the consumers and run: {command}"
     raise StalePlan(f"{listed(moved)}, so an undo would skip or repeat records", hint)

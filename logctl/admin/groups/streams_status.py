@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final, Literal, NamedTuple
 
-from logctl.admin.listings import shell_words
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.group_kinds import STREAMS, Group
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.system import shell_words
 from logctl.wire import errors
 
 NOT_READY: Final = "NotReady"

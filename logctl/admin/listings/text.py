@@ -6,9 +6,9 @@ from __future__ import annotations
 from functools import cache
 from typing import Final
 
-_CONTROLS: Final = [*range(0x20), *range(0x7F, 0xA0)]
-_DIRECTIONS: Final = [0x061C, 0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A)]
-_SHOWN: Final = {code: f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}" for code in _CONTROLS + _DIRECTIONS}
+from logctl.common.control_characters import CONTROL_CODES
+
+_SHOWN: Final = {code: f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}" for code in CONTROL_CODES}
 _SHOWN_IN_TEXT: Final = {code: shown for code, shown in _SHOWN.items() if chr(code) not in "\n\t"}
 
 
@@ -29,7 +29,7 @@ def neutral_json(text: str) -> str:
 
 @cache
 def _shown_in_json() -> dict[int, str]:
-    return {code: f"\\u{code:04x}" for code in (*range(0x7F, 0xA0), *_DIRECTIONS, *range(0xD800, 0xE000))}
+    return {code: f"\\u{code:04x}" for code in (*CONTROL_CODES, *range(0xD800, 0xE000)) if code >= 0x7F}
 
 
 def _encodable(text: str) -> str:

@@ -18,7 +18,6 @@ joining was interrupted.
 
 from __future__ import annotations
 
-import shlex
 import socket
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -33,6 +32,7 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, Declined, OperationFailed, UsageError
 from logctl.common.files.properties import escaped
 from logctl.common.ports import free_port
+from logctl.common.system import shell_words
 from logctl.common.system.private_folders import close_if_unused, make_private_folder
 from logctl.local import lifecycle, local_cluster, local_nodes, start_options
 from logctl.local.bundled.settings import checked_entries, new_member, read_settings, supported_features
@@ -269,7 +269,7 @@ def _write(config: Path, settings: Mapping[str, str], reporter: Reporter) -> Non
         raise OperationFailed(
             f"the node's settings file {config} cannot be written: {error.strerror}", "name another --directory"
         ) from error
-    start = f"logctl node start --config {shlex.quote(str(config))}"
+    start = f"logctl node start --config {shell_words.quote(str(config))}"
     reporter.note(f"the node's settings are in {config}; to start the node later, run `{start}`")
 
 

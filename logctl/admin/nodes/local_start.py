@@ -5,13 +5,13 @@ The client is imported on use, because a node in the foreground starts through t
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.system import shell_words
 from logctl.local import lifecycle, local_nodes
 from logctl.local.local_cluster import load_layout, save_layout
 from logctl.local.node_identity import is_protected
@@ -115,7 +115,7 @@ def _client_options(folder: Path, addresses: Sequence[str], reporter: Reporter) 
         save_context(folder, addresses)
     except UsageError as error:
         reporter.note(f"the cluster's connection settings were not saved as a context: {error.message}")
-        return f"-b {addresses[0]} --command-config {shlex.quote(login)}"
+        return f"-b {addresses[0]} --command-config {shell_words.quote(login)}"
     return f"-C {folder.name}"
 
 

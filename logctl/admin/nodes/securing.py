@@ -15,7 +15,6 @@ for clients keeps its name: brokers are advertised by listener name, so clients 
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple, TypedDict
@@ -34,6 +33,7 @@ from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.system import shell_words
 from logctl.local import start_options
 from logctl.local.secured_folder import ADMIN, admin_properties, is_secured, secured_settings
 from logctl.security.first_users import from_properties
@@ -82,7 +82,7 @@ class SecureRequest(NamedTuple):
                 "`logctl node secure require` would lock logctl out: it makes TLS mandatory, and logctl connects "
                 "without TLS",
                 f"run `logctl node secure prefer` first, then repeat `logctl node secure require` "
-                f"with -C {folder.name} or --command-config {shlex.quote(str(admin_properties(folder)))}",
+                f"with -C {folder.name} or --command-config {shell_words.quote(str(admin_properties(folder)))}",
             )
         behind = tuple(node for node in restart.nodes if stages[node.node_id] != self.stage)
         return SecureNodes(self.stage, restart._replace(nodes=behind), stages)

@@ -19,7 +19,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.expressions.parameters import SECRET, converted
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
-from logctl.admin.listings import shell_words
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
 from logctl.admin.playbooks.model import Playbook
@@ -27,6 +26,7 @@ from logctl.admin.playbooks.reach import leaves_cluster
 from logctl.admin.playbooks.runs import FAILED, PlaybookRecord, read_runs
 from logctl.admin.sharing.mark import is_shared
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 
 
 def playbook_to_resume(record: PlaybookRecord, name: str | None, *, reload: bool) -> Playbook:

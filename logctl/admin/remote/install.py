@@ -23,7 +23,6 @@ never removed.
 from __future__ import annotations
 
 import posixpath
-import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
@@ -69,6 +68,7 @@ from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.admin.remote.votes import vote_step
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.system import shell_words
 from logctl.local.node_engines import ENGINE_NAMES
 
 KIND: Final = "machine"
@@ -259,7 +259,7 @@ class InstallNodes(NamedTuple):
                 "`logctl node switch-engine`"
             )
         for path, mode in node.machine.open_among(directories_in(node.settings)).items():
-            chmod = f"logctl node exec {host.name} --sudo -- chmod 700 {shlex.quote(path)}"
+            chmod = f"logctl node exec {host.name} --sudo -- chmod 700 {shell_words.quote(path)}"
             yield f"every user of {host.name} can enter the log directory {path} (mode {mode}): run `{chmod}`"
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
             if name not in node.edits and node.settings.get(name, value) != value:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
@@ -56,6 +55,7 @@ from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.shorthands import with_synonyms
+from logctl.common.system import shell_words
 from logctl.local.secured_folder import ADMIN
 from logctl.security.node_principal import NODE_PRINCIPAL
 
@@ -436,7 +436,7 @@ class _Site:
     def _login_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
         if self._has_own_login() and any(node.has_admin for node in nodes):
             own = f"context {self._session.context} keeps its existing login settings"
-            login = shlex.quote(str(self.security.login))
+            login = shell_words.quote(str(self.security.login))
             yield f"{own}; to log in to the new cluster as user {ADMIN}, add --command-config {login}"
 
 

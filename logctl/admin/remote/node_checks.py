@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Mapping
 
 from logctl.admin.contexts.inventory import RemoteHost
@@ -11,6 +10,7 @@ from logctl.admin.remote.node_files import EngineFlags, directories_in
 from logctl.admin.remote.node_settings import roles_in
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.common.errors import Declined, UsageError
+from logctl.common.system import shell_words
 from logctl.local.setting_checks import check_setting_for
 
 
@@ -40,6 +40,7 @@ def lost_and_found(host: RemoteHost, machine: MachineSurvey, settings: Mapping[s
         return None
     return Declined(
         f"Apache Kafka cannot start on {host.name} while a log directory contains {' and '.join(paths)}",
-        f"remove the folder if it is empty, with `logctl node exec {host.name} --sudo -- rmdir {shlex.join(paths)}`; "
+        f"remove the folder if it is empty, with `logctl node exec {host.name} --sudo -- rmdir "
+        f"{shell_words.join(paths)}`; "
         "for a new node, name a subfolder of the mount point in `directories`",
     )

@@ -6,9 +6,9 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.listings import shell_words
 from logctl.client.admin.storage import describe_tiered_storage
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret
 from logctl.tier import names

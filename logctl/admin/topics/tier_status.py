@@ -13,7 +13,6 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
-from logctl.admin.listings import shell_words
 from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.storage import describe_tiered_storage
@@ -21,6 +20,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.system import shell_words
 from logctl.tier.names import TOPIC_SWITCH, VERIFY_COMMAND, TierTask
 from logctl.tier.store_url import parse_url
 from logctl.wire import errors

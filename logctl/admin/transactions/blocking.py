@@ -9,7 +9,6 @@ therefore counts as hanging only if the user may describe any id.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
@@ -23,6 +22,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.system import shell_words
 
 _SHOWN: Final = 3
 _CLOCK_SKEW_MS: Final = 60_000
@@ -116,7 +116,7 @@ class BlockingTransaction(NamedTuple):
                 f"the transaction is in state {self.state}, and ends when the leaders and in-sync replicas of its "
                 "partitions have written the transaction markers"
             )
-        command = f"logctl txn terminate {shlex.quote(f'--transactional-id={self.transactional_id}')}"
+        command = f"logctl txn terminate {shell_words.quote(f'--transactional-id={self.transactional_id}')}"
         return f"if the producer has stopped, run `{command}` to abort the transaction before its timeout"
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Annotated
 
@@ -26,6 +25,7 @@ from logctl.cli.context.options import (
 from logctl.cli.shell import output
 from logctl.cli.shell.command import required
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context, Contexts
@@ -229,7 +229,7 @@ def _losses(context: Context, before: Context) -> Iterator[str]:
     if before.command_config and not context.command_config:
         yield (
             f"context {name} no longer reads the client properties in {before.command_config}, such as TLS and the "
-            f"login; to keep them, add --command-config {shlex.quote(before.command_config)}"
+            f"login; to keep them, add --command-config {shell_words.quote(before.command_config)}"
         )
     if dropped := [key for key in before.properties if key not in context.properties]:
         yield f"context {name} no longer sets {', '.join(dropped)}; to keep a property, add -X NAME=VALUE"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from typing import Annotated, Final
 
@@ -11,6 +10,7 @@ import typer
 from logctl.cli.shell.output import note, warn, write
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 
 _DEFAULT_INTERVAL_S: Final = 15
 _MAX_INTERVAL_S: Final = 120
@@ -115,7 +115,7 @@ def setup_command(
         f"rules and logins, or start Prometheus with {folder}/prometheus.yml"
     )
     flags = (f"--config.file={folder / 'prometheus.yml'}", f"--storage.tsdb.path={folder / 'data'}")
-    write(f"{shlex.join(('prometheus', *flags))} --web.listen-address=127.0.0.1:9090\n")
+    write(f"{shell_words.join(('prometheus', *flags))} --web.listen-address=127.0.0.1:9090\n")
 
 
 def _interval_s(text: str) -> int:

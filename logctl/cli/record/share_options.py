@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from shlex import quote
 from typing import Annotated, Final
 
 import typer
 
 from logctl.common.errors import UsageError
+from logctl.common.system.shell_words import quote
 
 ForShareGroup = Annotated[
     str | None,

@@ -14,7 +14,6 @@ import time
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.dead_letters import TOPIC_SETTING, dead_letter_topics
@@ -43,6 +42,7 @@ from logctl.common.errors import (
     PartialFailure,
     UsageError,
 )
+from logctl.common.system.shell_words import quote
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import time
 from typing import Final
 
@@ -23,6 +22,7 @@ from logctl.client.producing.transaction_errors import (
 )
 from logctl.client.producing.transactions import TransactionalProducer, TransactionPhase
 from logctl.common.errors import DeadlineExceeded, LogctlError
+from logctl.common.system import shell_words
 
 DEFAULT_TIMEOUT_MS: Final = 900_000
 """The default of transaction.max.timeout.ms."""
@@ -148,4 +148,4 @@ def _unknown(transaction: TransactionalProducer, topic: str, tally: Tally, error
 
 
 def _command(words: str, argument: str) -> str:
-    return f"logctl {words} {'-- ' if argument.startswith('-') else ''}{shlex.quote(argument)}"
+    return f"logctl {words} {'-- ' if argument.startswith('-') else ''}{shell_words.quote(argument)}"

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 from logctl.cli.shell.output import warn
+from logctl.common.system import shell_words
 from logctl.local.folder_logins import METRICS, password_file
 from logctl.local.known_folders import folders_at
 from logctl.local.secured_folder import ADMIN
@@ -19,7 +19,7 @@ def warn_of_open_ports(kind: str, options: Mapping[str, Any], addresses: Iterabl
 
     def file_of(login_kind: str) -> str:
         paths = (password_file(folder, login_kind) for folder in folders)
-        return next((shlex.quote(str(path)) for path in paths if path.exists()), "FILE")
+        return next((shell_words.quote(str(path)) for path in paths if path.exists()), "FILE")
 
     if "port" in options and kind != METRICS and not (options.get("logins") or options.get("https_client_auth")):
         remedy = "the service has no option for a login"

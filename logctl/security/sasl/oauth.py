@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import json
 import re
-import shlex
+import shutil
 import subprocess
 import threading
 import time
@@ -20,6 +20,7 @@ from urllib.parse import urlencode
 from logctl.common.errors import AccessDenied, Unreachable, UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text, reason
+from logctl.common.system import shell_words
 from logctl.security.http_json import basic_authorization
 from logctl.security.sasl.client import SingleMessage
 from logctl.security.sasl.identity_provider import HttpRefusal, provider_location
@@ -145,14 +146,16 @@ def _from_file(path: str) -> str:
 def from_command(line: str) -> TokenSource:
     """Tokens that a program prints. It is run without a shell, and its errors go to stderr. Raises UsageError."""
     try:
-        program, *arguments = shlex.split(line)
+        program, *arguments = shell_words.configured_words(line)
     except ValueError:
         raise UsageError("logctl.oauth.token.command is empty, or has an unclosed quotation mark") from None
 
     def run() -> str:
         try:
             printed = subprocess.check_output(
-                [program, *arguments], stdin=subprocess.DEVNULL, timeout=_COMMAND_TIMEOUT_S
+                [shutil.which(program) or program, *arguments],  # Windows itself would not find az.cmd for `az`
+                stdin=subprocess.DEVNULL,
+                timeout=_COMMAND_TIMEOUT_S,
             )
         except OSError as error:
             raise UsageError(f"the OAuth token command {program} cannot be run: {reason(error)}") from None

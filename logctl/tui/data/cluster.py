@@ -10,15 +10,17 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.guard import READ_ONLY
 from logctl.admin.contexts.session import SILENT, FrontEnd, Session, session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, is_read_only_shell
-from logctl.admin.listings import shell_words
+from logctl.common.system import shell_words
 
 _SERVICE_FLAGS: Final = (
     ("--connect", "connect.url", ("connector", "playbook", "state")),
     ("--registry", "schema.registry.url", ("schema", "playbook", "state")),
 )
 _ADDRESS_PROPERTIES: Final = ("bootstrap.servers", "metadata.broker.list")
-_COMMAND: Final = r"""logctl [a-z]+ (?:'[^']*'|"[^"]*"|\\.|[^`|;'"\\])+"""
-_ADVISED_COMMANDS: Final = re.compile(rf"(?<=`)(logctl [^`|]+)(?=`)|(?:^|(?<=: )){_COMMAND}(?:; {_COMMAND})*$")
+_COMMAND: Final = r"""logctl [a-z]+ (?:'[^']*'|"[^"]*"|\\.|(?! && )[^`|;'"\\])+"""
+_COMMANDS: Final = rf"{_COMMAND}(?:(?:; | && |; if \(\$\?\) \{{ ){_COMMAND})*(?:; \}})*"
+"""One command or several, also as `shell_words.chain` joins them."""
+_ADVISED_COMMANDS: Final = re.compile(rf"(?<=`)(logctl [^`|]+)(?=`)|(?:^|(?<=: )){_COMMANDS}$")
 """A command in backticks, or commands between semicolons that are behind a colon at the end of a sentence, or alone."""
 _NAMES_CLUSTER: Final = re.compile(r" (?:-[bC]|--from) |^logctl mirror .*--to ")
 

@@ -12,9 +12,9 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.arguments import named_values
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import UsageError
+from logctl.common.system import posix_shell
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret, looks_secret
 from logctl.tui.widgets.styled import Line
@@ -102,7 +102,7 @@ class FormField(NamedTuple):
             is_plain = word == word.strip() and not word.startswith(("'", "$'"))
         if is_plain and word and neutral(word) == word:
             return word
-        quoted = shell_words.quote(word)
+        quoted = posix_shell.quote(word)
         return f"'{word}'" if quoted == word else quoted
 
     def read(self, text: str) -> Any:
@@ -110,15 +110,15 @@ class FormField(NamedTuple):
         if self.kind is FieldKind.SECRET:
             return text or None
         if self.is_list:
-            return tuple(value for word in shell_words.quoted_words(text) for value in self._values_in(word))
+            return tuple(value for word in posix_shell.quoted_words(text) for value in self._values_in(word))
         text = text.strip()
         if text.startswith(("'", "$'")):
-            return " ".join(shell_words.split(text))
+            return " ".join(posix_shell.split(text))
         return text or None
 
     def _values_in(self, word: str) -> list[str]:
         if "'" in word or '"' in word:
-            return [shell_words.unquote(word.removesuffix(","))]
+            return [posix_shell.unquote(word.removesuffix(","))]
         return [value for value in re.split(self.comma, word) if value]
 
     def last_word(self, text: str) -> str:

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.admin.changes.arguments import Argument, ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
-from logctl.admin.listings import shell_words
 from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:

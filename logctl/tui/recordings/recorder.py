@@ -6,7 +6,6 @@ What was written is complete up to the last flush, a few seconds ago at most, ho
 from __future__ import annotations
 
 import os
-import shlex
 import threading
 import time
 import zlib
@@ -17,6 +16,7 @@ from typing import Final
 
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.system import shell_words
 from logctl.tui.data.collect import Reading
 from logctl.tui.recordings.recording import GZIP, ReadingEncoder, header
 
@@ -59,7 +59,7 @@ class ReadingRecorder:
             return self.failure.message
         length = duration_text(int(time.monotonic() - self._began_s) * 1000)
         size = size_text(self.size_bytes)
-        replay = f"logctl dash --replay {shlex.quote(str(self.path))}"
+        replay = f"logctl dash --replay {shell_words.quote(str(self.path))}"
         return f"recorded {length} in {self.path} ({size}); view the recording with `{replay}`"
 
     def _work(self, cluster: str) -> None:

@@ -6,8 +6,8 @@ import json
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.listings import shell_words
 from logctl.admin.records.text import DecodedJson, as_item
+from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
     from logctl.admin.records.browse import BrowsedRecord, Record
@@ -60,4 +60,4 @@ def printing_command(record: Record) -> str:
     """Prints the record as input for `produce_command`. Empty for a record that is too large for a command line."""
     item = {name: value for name, value in as_item("", 0, record).items() if name.startswith(("key", "value", "head"))}
     line = json.dumps(item, separators=(",", ":"))
-    return f"printf '%s\\n' {shell_words.quote(line)}" if len(line) <= _INLINE_BYTES_MAX else ""
+    return shell_words.print_lines([line]) if len(line) <= _INLINE_BYTES_MAX else ""

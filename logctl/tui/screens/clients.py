@@ -7,13 +7,13 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.clients.listing import client_columns, client_label
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import plain, rate
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 from logctl.client.names import check_name
 from logctl.common.errors import Declined
+from logctl.common.system import shell_words
 from logctl.security.quotas import ANONYMOUS, USER
 from logctl.tui.control.actions import NOTHING, ONE, Action, Dashboard, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.units import rate_count_text, time_text
+from logctl.common.system import shell_words
 from logctl.services.mirror.admin.listing import MIRRORS
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, opens
 from logctl.tui.data.collect import Item

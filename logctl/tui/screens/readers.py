@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.groups.lag.verdict import SEVERITY
 from logctl.admin.groups.lag.words import word_of
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import Column, count, frequency, plain
 from logctl.client.names import check_name
+from logctl.common.system import shell_words
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.charts.pasts import group_charts
 from logctl.tui.control.actions import changes, opens, opens_row

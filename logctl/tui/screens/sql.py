@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.text import neutral_json
 from logctl.admin.listings.units import time_text
 from logctl.admin.wording import counted
 from logctl.common.errors import Declined, LogctlError, UsageError
+from logctl.common.system import shell_words
 from logctl.tui.control.actions import SOME, Action, Dashboard
 from logctl.tui.data.collect import Item, Reading, ReadItems
 from logctl.tui.view import Detail, ResourceView, field_lines

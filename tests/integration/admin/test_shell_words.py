@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import subprocess
 
-from logctl.admin.listings.shell_words import join
+from logctl.common.system.shell_words import join
 
 WORDS = ["plain", "", "a b", "it's", 'say "x"', "$'a'", "\\x1b", "t\x1b]0;T\x1b\\z'\x1b[2J", "\u202eé\x9b1", "a\nb\tc"]
 

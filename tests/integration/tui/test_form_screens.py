@@ -18,7 +18,7 @@ from textual import events
 
 from logctl.admin.changes.registry import changes, find
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
-from logctl.admin.listings import shell_words
+from logctl.common.system import shell_words
 from logctl.tui.control.jobs import JobState
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.dialogs.ask_screen import AskScreen

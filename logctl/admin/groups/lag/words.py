@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final, Literal
 
-from logctl.admin.listings import shell_words
+from logctl.common.system import shell_words
 
 Word = Literal[
     "ok", "unsubscribed", "behind", "falling-behind", "redelivering", "blocked", "out-of-range", "expired", "rewinding",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -13,6 +12,7 @@ from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, has_interim_
 from logctl.client.admin.configs import topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.system import shell_words
 from logctl.wire.closed_topics import MARKER_SETTING
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
     hints = [] if stopped else [f"check first that the {purpose} is not running on another machine"]
     if restore.met_producer:
         hints.append("a producer has written to the topic: stop the topic's clients, and then finish the restore")
-        remedies.insert(0, read_remedy("finish the restore", shlex.split(restore.replace_command)[1:]))
+        remedies.insert(0, read_remedy("finish the restore", shell_words.split(restore.replace_command)[1:]))
     else:
         hints.append(f"to finish the {purpose}, repeat its command")
         if own:
@@ -101,7 +101,7 @@ def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
         arguments = step["arguments"]
         if "interim_configs" in arguments and arguments["topic"]["name"] == name:
             return _KnownRestore(
-                arguments.get("replace_command", command),
+                shell_words.from_stored(arguments.get("replace_command", command)),
                 {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]},
                 any(error.startswith(OTHER_PRODUCER) for error in record.step(number).errors),
                 arguments.get("replace", False),

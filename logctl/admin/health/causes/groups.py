@@ -22,10 +22,10 @@ from logctl.admin.health.causes.merging import with_groups_merged
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
-from logctl.admin.listings import shell_words
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
+from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag.measure import PartitionLag

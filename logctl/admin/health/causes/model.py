@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.plugins import plugins
 from logctl.admin.wording import listed
+from logctl.common.system import shell_words
 
 _DECLARED: Final = [kind for plugin in plugins() if plugin.check for kind in plugin.check.cause_kinds]
 SERVICE_KINDS: Final = ("service-down", "service-problem", *_DECLARED, "service-unchecked")
@@ -152,9 +153,8 @@ def start_remedy(label: str, node_ids: Sequence[int], data: str | None = None) -
 
 def read_remedy(label: str, words: Sequence[str], record: RecordPosition | None = None) -> Remedy:
     """A remedy that only shows data, or that has no form in the dashboard. `words` follow `logctl`."""
-    import shlex
 
-    command = shlex.join(["logctl", *words])
+    command = shell_words.join(["logctl", *words])
     return {"label": label, "command": command, "change": None, "arguments": {}, "record": record}
 
 

@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.model import Cause, Remedy
-from logctl.admin.listings import shell_words
+from logctl.common.system import shell_words
 
 OF_THIS_MACHINE: Final = tuple(
     f"logctl {words}" for words in ("service ", "tls ", "node logs", "context ", "up", "down")

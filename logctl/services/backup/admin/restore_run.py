@@ -37,6 +37,7 @@ from logctl.admin.topics.delete_records import TrimArguments, trim
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
 from logctl.common.errors import Declined, LogctlError, OperationFailed
+from logctl.common.system import shell_words
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.joining import RestoreContent, TopicJoin, content_of
 from logctl.services.backup.admin.location import StoreLocation, open_backups
@@ -259,7 +260,7 @@ class _TopicRestore:
         arguments, hints = self._arguments, [error.hint]
         if isinstance(error, OtherRecords | OtherProducer):
             new_name = None if self._name == arguments["source"]["topic"] else self._name
-            command = arguments.get("replace_command") or replace_command(
+            command = shell_words.from_stored(arguments.get("replace_command", "")) or replace_command(
                 self._session, arguments["store"], arguments["source"], name=new_name
             )
             hints = [replace_hint(command)]

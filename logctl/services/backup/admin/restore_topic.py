@@ -29,6 +29,7 @@ from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import now_ms
 from logctl.common.errors import AccessDenied, Declined, LogctlError
+from logctl.common.system import shell_words
 from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.admin.replacing import refuse_producers
@@ -123,7 +124,7 @@ class TopicPlanner:
             readers=readers,
             fills=state is TargetState.EMPTY,
             replace=self._replaces and existing is not None,
-            replace_command=command,
+            replace_command=shell_words.to_stored(command),
         )
         if existing and state is TargetState.USED:
             refuse_producers(session, existing, self._content.partition_count, protection)

@@ -11,9 +11,9 @@ from logctl.admin.changes.action import Action, AnyAction
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings import shell_words
 from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.common.system import shell_words
 from logctl.security.secrets import HIDDEN, Secret
 from logctl.services.connect.admin import loggers, offsets
 from logctl.services.connect.admin.observers import CONNECTOR, ObservedConnector

@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.listings import shell_words
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.system import shell_words
 from logctl.security.secrets import Secret
 from logctl.services.connect.admin.rest import SILENT_WORKER_HINT, ConnectApi, connector_path
 from logctl.services.connect.admin.status import FAILED, RUNNING, STOPPED, Connector, Instance, read_connector

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -14,6 +13,7 @@ from logctl.client.connection.client import parse_addresses
 from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
 from logctl.common.node_description import LocalNode
+from logctl.common.system import shell_words
 from logctl.local import folder_logins, known_folders, local_nodes, start_options
 from logctl.local.local_cluster import load_layout
 from logctl.local.secured_folder import admin_properties, is_secured
@@ -89,7 +89,8 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
     raise UsageError(
         f"no logctl context has the Kafka login of the cluster in {folder}; the commands that the generated "
         "Prometheus alerts suggest need such a context",
-        f"run `logctl context add {name} -b {bootstrap} --command-config {shlex.quote(str(properties))}`, or name a "
+        f"run `logctl context add {name} -b {bootstrap} --command-config {shell_words.quote(str(properties))}`, "
+        "or name a "
         "context of the cluster with --cluster",
     )
 

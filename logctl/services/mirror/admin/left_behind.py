@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final, TypedDict
 
@@ -16,6 +15,7 @@ from logctl.client.deadline import now_ms
 from logctl.client.names import or_near
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import matches
+from logctl.common.system import shell_words
 from logctl.services.mirror.admin.account import source_account
 from logctl.services.mirror.admin.account_report import explanation, named_items
 from logctl.services.mirror.admin.catch_up import FailoverRefused
@@ -89,7 +89,8 @@ def _nothing_to_leave(kind: AccountKind, name: str, item: AccountItem | None, na
             state = f"{kind} {item.name} is left behind only until the mirror can copy it ({explanation(item)[0]})"
         return OperationFailed(
             f"--leave {kind}:{name}: {state}",
-            f"to fail over without the {kind}, first add {_EXCLUDE[kind]} {shlex.quote(name)} to `logctl mirror run`",
+            f"to fail over without the {kind}, first add {_EXCLUDE[kind]} {shell_words.quote(name)} "
+            "to `logctl mirror run`",
         )
     message = or_near(f"--leave {kind}:{name} matches no {kind} that is selected and left behind", [name], names)
     return OperationFailed(message, f"these {kind}s can be left: {listed(names, 10)}" if names else "remove the option")
@@ -111,7 +112,9 @@ def refuse_undecided(
         return
     options = ["--source-lost"] if is_source_lost else [] if source is None else ["--from", source]
     words = ["logctl", "mirror", "failover", definition.name, "--to", _target_name(session), *options]
-    leave = shlex.join([*words, *_leave_options({*left, *(item.key for item in account.leaving(left).to_leave())})])
+    leave = shell_words.join(
+        [*words, *_leave_options({*left, *(item.key for item in account.leaving(left).to_leave())})]
+    )
     remedies = [] if is_source_lost else _copy_remedies(session, definition, undecided)
     raise FailoverRefused(
         f"cannot fail over mirror {definition.name}: the records or offsets of {named_items(undecided)} would stay on "
@@ -182,7 +185,7 @@ def run_command_line(definition: MirrorDefinition, target: str) -> str:
     words += [flag for flag, is_given in flags.items() if is_given]
     if definition.replication_factor is not None:
         words += ["--replication-factor", str(definition.replication_factor)]
-    return shlex.join([*words, "--once"])
+    return shell_words.join([*words, "--once"])
 
 
 def _target_name(session: Session) -> str:

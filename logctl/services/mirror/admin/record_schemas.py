@@ -10,7 +10,6 @@ so data of 8 bytes needs further evidence. An id header takes the place of the p
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
@@ -24,6 +23,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError
+from logctl.common.system import shell_words
 from logctl.schemas.codecs.id_headers import id_header
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, context_of
@@ -103,7 +103,7 @@ class UnresolvedIds(NamedTuple):
             subjects = sorted(set(self.missing.values()))
             sentences.append(
                 f"the target's registry lacks {_ids_text(self.missing)}; run `logctl schema export DIR "
-                f"{shlex.join(subjects)}` on the source, then `logctl schema import DIR` on the target"
+                f"{shell_words.join(subjects)}` on the source, then `logctl schema import DIR` on the target"
             )
         return sentences
 

@@ -1,13 +1,13 @@
-"""Command lines that are safe to show and exact when pasted: a word with control characters is written as $'...'."""
+"""Command lines for a POSIX shell that are safe to show and exact when pasted: control characters stand in $'...'."""
 
 from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
-from logctl.admin.listings.text import neutral
+from logctl.common.control_characters import needs_escapes
 from logctl.common.errors import UsageError
 
 _QUOTED: Final = r"""\$'(?:\\.|[^'\\])*'|'[^']*'|"[^"]*\""""
@@ -17,13 +17,13 @@ _ESCAPE: Final = rb"\\(?:x([0-9a-fA-F]{2})|([\\']))"
 
 def quote(word: str) -> str:
     """The word for a POSIX shell. Escapes are UTF-8 bytes, which mean the same in every locale."""
-    if neutral(word) == word:
+    if not needs_escapes(word):
         return shlex.quote(word)
     return f"$'{''.join(map(_escaped, word))}'"
 
 
 def _escaped(character: str) -> str:
-    if neutral(character) == character:
+    if not needs_escapes(character):
         return f"\\{character}" if character in "\\'" else character
     return "".join(f"\\x{byte:02x}" for byte in character.encode("utf-8", "surrogateescape"))
 
@@ -55,3 +55,18 @@ def _unquoted_part(part: str) -> str:
     escaped = part[2:-1].encode("utf-8", "surrogateescape")
     plain = re.sub(_ESCAPE, lambda found: found[2] or bytes([int(found[1], 16)]), escaped)
     return plain.decode("utf-8", "surrogateescape")
+
+
+def program_line(path: str, *arguments: str) -> str:
+    """Return the command that runs the program at this path."""
+    return join([path, *arguments])
+
+
+def chain(commands: Sequence[str]) -> str:
+    """Return a line that runs the commands up to the first failure."""
+    return " && ".join(commands)
+
+
+def print_lines(lines: Iterable[str]) -> str:
+    """Return the start of a pipeline that passes these lines on."""
+    return f"printf '%s\\n' {join(lines)}"
