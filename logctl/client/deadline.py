@@ -12,6 +12,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from logctl.common.system.waits import wait_interruptibly
+
 LOOK_AGAIN_S: Final = 0.2
 """How often a wait checks whether its deadline was cancelled."""
 
@@ -113,7 +115,7 @@ class Deadline:
     def pause(self, seconds: float) -> None:
         """Sleep, but not past the deadline."""
         if this_thread.end_turn is None:
-            self._cancelled.wait(min(seconds, self.left_s))
+            wait_interruptibly(self._cancelled.wait, min(seconds, self.left_s))
             return
         end_s = time.monotonic() + min(seconds, self.left_s)
         while not self.cancelled and (left_s := end_s - time.monotonic()) > 0:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from logctl.common.system.files import open_descriptor, replace_file
 from logctl.common.system.fsync import fsync
 
 
@@ -15,14 +16,14 @@ def atomic_write(path: Path, content: str | bytes, mode: int = 0o666, *, durable
     `durable` flushes the content to the drive before the rename. Concurrent writers use different temporary files.
     """
     temporary = path.with_name(f".{path.name[:50]}.{os.urandom(4).hex()}.partial")
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
+    descriptor = open_descriptor(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
     try:
         with open(descriptor, "wb") as file:
             file.write(content.encode() if isinstance(content, str) else content)
             if durable:
                 file.flush()
                 fsync(descriptor)
-        temporary.replace(path)
+        replace_file(temporary, path)
     except BaseException:
         temporary.unlink(missing_ok=True)
         raise

@@ -7,7 +7,6 @@ only state, so any thread or process can use it. The node fills it (`engine/brok
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -16,6 +15,8 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from logctl.common.atomic_write import atomic_write
+from logctl.common.system.files import open_descriptor
+from logctl.common.system.locks import wait_for_lock
 
 RESERVE_FILE: Final = ".logctl-reserve"
 NO_SPACE: Final = (errno.ENOSPC, errno.EDQUOT)
@@ -48,8 +49,8 @@ def fill_reserve(log_dir: str, size_bytes: int) -> None:
             except OSError as error:
                 if error.errno not in (errno.EOPNOTSUPP, errno.EINVAL):
                     raise
-        while (position := os.fstat(descriptor).st_size) < size_bytes:
-            os.pwrite(descriptor, bytes(min(size_bytes - position, 1 << 20)), position)
+        while (position := os.lseek(descriptor, 0, os.SEEK_END)) < size_bytes:
+            os.write(descriptor, bytes(min(size_bytes - position, 1 << 20)))
 
 
 def with_reserve(path: str | Path, size_bytes: int, write: Callable[[], Result]) -> Result:
@@ -90,9 +91,9 @@ def _release(path: Path, piece_bytes: int, write_bytes: int) -> bool:
 
 @contextmanager
 def _locked(path: Path, flags: int = 0) -> Iterator[int]:
-    descriptor = os.open(path, os.O_WRONLY | os.O_NOFOLLOW | flags, 0o600)
+    descriptor = open_descriptor(path, os.O_WRONLY | flags, follow_links=False)
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        wait_for_lock(descriptor)
         yield descriptor
     finally:
         os.close(descriptor)

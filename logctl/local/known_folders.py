@@ -16,6 +16,7 @@ from typing import Final
 from logctl.common.node_description import DESCRIPTION, LocalNode
 from logctl.common.system import folders
 from logctl.common.system.private_folders import make_private_folder
+from logctl.common.system.users import is_own
 from logctl.local import local_nodes
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY, read_document
 
@@ -56,7 +57,7 @@ def _remembered() -> list[Path]:
 def _is_own_data_folder(folder: Path) -> bool:
     try:
         names = (_OPTIONS, *(name for name, _ in _LAYOUTS))
-        return folder.stat().st_uid == os.getuid() and any((folder / name).exists() for name in names)
+        return is_own(folder.stat()) and any((folder / name).exists() for name in names)
     except (OSError, ValueError):
         return False
 

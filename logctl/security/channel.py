@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common.errors import LogctlError
+from logctl.common.system.sockets import first_bytes, send_parts
 from logctl.security.route import DIRECT
 
 if TYPE_CHECKING:
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from logctl.security.sasl.client import SaslLogin
     from logctl.security.tls import TlsSettings
 
-WRITE_PARTS: Final = 64
 _RECORDS_BYTES: Final = 64 << 10
 
 
@@ -95,7 +95,7 @@ class Channel:
 
     def send(self, parts: Sequence[memoryview]) -> int:
         """How many bytes of the parts were sent, in order. The next call must begin with the rest."""
-        return self._socket.sendmsg(parts[:WRITE_PARTS])
+        return send_parts(self._socket, parts)
 
     def ended(self) -> bool:
         """Whether an idle connection was closed by the broker, or has bytes that answer no request."""
@@ -179,7 +179,7 @@ class TlsChannel(Channel):
 
     def send(self, parts: Sequence[memoryview]) -> int:
         if not self._offered:
-            self._offered = _beginning(parts)
+            self._offered = first_bytes(parts, _RECORDS_BYTES)
         try:
             taken = self._tls.send(self._offered)
         except self._want_write:
@@ -224,13 +224,3 @@ class TlsChannel(Channel):
         except OSError:
             pass
         return None
-
-
-def _beginning(parts: Sequence[memoryview]) -> bytes:
-    taken, size = [], 0
-    for part in parts:
-        taken.append(part[: _RECORDS_BYTES - size])
-        size += taken[-1].nbytes
-        if size == _RECORDS_BYTES:
-            break
-    return b"".join(taken)

@@ -6,7 +6,6 @@ Redirects are not followed, because credentials are for the address that was nam
 from __future__ import annotations
 
 import json
-import select
 import ssl
 import time
 import urllib.request
@@ -17,6 +16,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.system.sockets import is_readable
 from logctl.common.trace import trace_event
 from logctl.security.route import DIRECT, Route
 
@@ -249,12 +249,7 @@ class HttpConnection:
 
     def is_closed(self) -> bool:
         """An idle connection is readable only when the server has closed it."""
-        return self.http.sock is None or self._is_readable(0)
-
-    def _is_readable(self, timeout_s: float) -> bool:
-        poller = select.poll()
-        poller.register(self.http.sock, select.POLLIN)
-        return bool(poller.poll(timeout_s * 1000))
+        return self.http.sock is None or is_readable(self.http.sock, 0)
 
     def send(self, method: str, path: str, data: bytes | None, headers: Mapping[str, str]) -> None:
         self.http.request(method, self._prefix + path, data, {"User-Agent": "logctl", **headers, **self._headers})
@@ -269,7 +264,7 @@ class HttpConnection:
         connection = self.http.sock
         connection.settimeout(max(deadline.left_s, 0.001))
         self.send(method, path, data, headers)
-        while not self._is_readable(min(_CANCEL_CHECK_S, deadline.left_s)):
+        while not is_readable(connection, min(_CANCEL_CHECK_S, deadline.left_s)):
             if deadline.left_s <= reserve_s:
                 raise TimeoutError
         connection.settimeout(max(deadline.left_s - reserve_s, 0.001))

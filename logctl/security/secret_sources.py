@@ -24,6 +24,7 @@ from logctl.common.extras import install_command
 from logctl.common.files.properties import parse_settings
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES, read_stream
 from logctl.common.files.text import decoded
+from logctl.common.system.files import mode_for_others
 from logctl.security.secrets import Secret
 
 Ask = Callable[[str], str]
@@ -136,7 +137,7 @@ def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> No
 
 def others_may_enter(status: os.stat_result) -> bool:
     """Is it a file that users other than its owner may read or write?"""
-    return stat.S_ISREG(status.st_mode) and bool(status.st_mode & 0o066)
+    return stat.S_ISREG(status.st_mode) and bool(mode_for_others(status) & 0o066)
 
 
 def _from_keyring(place: str, purpose: str) -> str:

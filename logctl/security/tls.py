@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.files.text import decoded, encoding_of
+from logctl.common.system.private_folders import open_private
 from logctl.security import cipher_suites, jks
 from logctl.security.secrets import Secret
 
@@ -213,17 +214,18 @@ _HOW_TO_IDENTIFY: Final = (
 @contextmanager
 def _as_file(data: bytes) -> Iterator[str]:
     if hasattr(os, "memfd_create"):
-        descriptor = os.memfd_create("pem", os.MFD_CLOEXEC)
+        descriptor = os.memfd_create("pem")
         try:
             os.write(descriptor, data)
             yield f"/proc/self/fd/{descriptor}"
         finally:
             os.close(descriptor)
         return
-    with tempfile.NamedTemporaryFile() as file:
-        file.write(data)
-        file.flush()
-        yield file.name
+    with tempfile.TemporaryDirectory() as folder:  # on Windows, OpenSSL cannot open a NamedTemporaryFile
+        path = os.path.join(folder, "pem")
+        with open(path, "wb", opener=open_private) as file:
+            file.write(data)
+        yield path
 
 
 # -- stores ------------------------------------------------------------------------------------------------------------

@@ -1,13 +1,12 @@
 """One playbook run, and one restart of a node, on a cluster at a time.
 
-The lock is `flock` on a file beside the journal, which holds the owner's name. The kernel releases it with its process,
+The lock is held on a file beside the journal, which holds the owner's name. The kernel releases it with its process,
 so a dead owner does not keep it. It excludes runs that share the journal: those of one user on one machine. Other
 playbook runs are excluded by the cluster (`playbooks/group_lock`).
 """
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 from collections.abc import Iterator
@@ -15,6 +14,8 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, suppre
 from pathlib import Path
 
 from logctl.common.errors import Declined
+from logctl.common.system.files import open_descriptor
+from logctl.common.system.locks import try_lock
 from logctl.common.system.private_folders import make_private_folder
 
 
@@ -42,15 +43,13 @@ def _locked(kind: str, cluster_id: str | None, folder: Path, owner: str, refusal
     name = re.sub(r"[^\w.-]", "_", cluster_id or "unnamed")
     make_private_folder(folder / "running")
     path = folder / "running" / f"{kind}-{name}"
-    file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    file = open_descriptor(path, os.O_RDWR | os.O_CREAT)
     try:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            holder = os.pread(file, 1000, 0).decode(errors="replace").strip() or "another process"
-            raise Declined(f"{refusal}: {holder}", hint) from None
+        if not try_lock(file):
+            holder = os.read(file, 1000).decode(errors="replace").strip() or "another process"
+            raise Declined(f"{refusal}: {holder}", hint)
         os.truncate(file, 0)
-        os.pwrite(file, owner.encode(), 0)
+        os.write(file, owner.encode())
         yield
     finally:
         os.close(file)

@@ -26,7 +26,6 @@ kept.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import re
@@ -45,9 +44,12 @@ from logctl.admin.changes.executor import Recorder
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, LogctlError, UsageError
+from logctl.common.system.files import open_descriptor
 from logctl.common.system.folders import state_home
 from logctl.common.system.fsync import fsync, fsync_folder
+from logctl.common.system.locks import is_locked, remove_locked, try_lock, wait_for_lock
 from logctl.common.system.private_folders import make_private_folder
+from logctl.common.system.users import machine_name, user_name
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
@@ -126,11 +128,12 @@ class Journal:
             make_private_folder(self.folder)
 
     def _append(self, line: bytes) -> None:
-        file = os.open(self.path, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
+        file = open_descriptor(self.path, os.O_RDWR | os.O_APPEND | os.O_CREAT)
         try:
-            fcntl.flock(file, fcntl.LOCK_EX)
+            wait_for_lock(file)
             size = os.fstat(file).st_size
-            if size and os.pread(file, 1, size - 1) != b"\n":
+            os.lseek(file, max(size - 1, 0), os.SEEK_SET)
+            if size and os.read(file, 1) != b"\n":
                 line = b"\n" + line
             while line:
                 line = line[os.write(file, line) :]
@@ -168,17 +171,7 @@ class Journal:
 
     def is_running(self, plan_id: str) -> bool:
         """Return whether a process holds the plan's lock."""
-        try:
-            file = os.open(self.folder / "running" / plan_id, os.O_RDONLY | os.O_CLOEXEC)
-        except OSError:
-            return False
-        try:
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-        finally:
-            os.close(file)
-        return False
+        return is_locked(self.folder / "running" / plan_id)
 
     # -- running plans -------------------------------------------------------------------------------------------------
 
@@ -209,14 +202,13 @@ class Journal:
                 raise self._unwritable(error) from None
 
     def _hold(self, plan_id: str, flags: int) -> int:
-        self._make_folder()
         folder = self.folder / "running"
-        folder.mkdir(mode=0o700, exist_ok=True)
+        self._make_folder()
+        make_private_folder(folder)
         path = folder / plan_id
-        file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | flags, 0o600)
+        file = open_descriptor(path, os.O_RDWR | os.O_CREAT | flags)
         try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            if not _is_same_file(file, path):
+            if not try_lock(file) or not _is_same_file(file, path):
                 raise BlockingIOError
         except BaseException:
             os.close(file)
@@ -226,11 +218,9 @@ class Journal:
     def release(self, plan_id: str, lock: int, whole: bool) -> None:
         """Release the plan's lock. With `whole`, the plan's end is recorded, and the lock file is removed."""
         if whole:
-            try:
-                (self.folder / "running" / plan_id).unlink(missing_ok=True)
-            except OSError:
-                pass
-        os.close(lock)
+            remove_locked(self.folder / "running" / plan_id, lock)
+        else:
+            os.close(lock)
 
 
 class Recording(Recorder):
@@ -319,14 +309,9 @@ def owner_name(folder: Path) -> str:
 
 def _who() -> str:
     """Return the user and the host; under sudo also the user who called it."""
-    import pwd
-
-    try:
-        user = pwd.getpwuid(os.getuid()).pw_name
-    except KeyError:
-        user = str(os.getuid())
+    user = user_name()
     behind = os.environ.get("SUDO_USER")
-    return f"{user}@{os.uname().nodename}" + (f" (sudo of {behind})" if behind and behind != user else "")
+    return f"{user}@{machine_name()}" + (f" (sudo of {behind})" if behind and behind != user else "")
 
 
 def _error_entry(error: LogctlError) -> dict[str, Any]:

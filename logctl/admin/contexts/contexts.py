@@ -23,7 +23,6 @@ line, because a guard with a typing mistake guards nothing. Values are text, wha
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 import shlex
@@ -35,8 +34,10 @@ from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_stream
 from logctl.common.system import shell_words
+from logctl.common.system.files import mode_for_others
 from logctl.common.system.folders import NoHome, config_home
-from logctl.common.system.private_folders import make_private_folder, open_private
+from logctl.common.system.locks import locked
+from logctl.common.system.private_folders import make_private_folder
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")
@@ -186,7 +187,7 @@ def load() -> Contexts:
 
     current, found = parse(decoded(data, str(place)), str(place), _KNOWN)
     contexts = Contexts(current, {name: Context(check_name(name), **fields) for name, fields in found.items()})
-    _refuse_shared(contexts, place, status.st_mode)
+    _refuse_shared(contexts, place, mode_for_others(status))
     return contexts
 
 
@@ -216,10 +217,9 @@ def update_contexts(change: Callable[[Contexts], Contexts]) -> tuple[Contexts, C
     place = path()
     try:
         make_private_folder(place.parent)
-        if place.parent.stat().st_mode & 0o022:
+        if mode_for_others(place.parent.stat()) & 0o022:
             place.parent.chmod(0o700)
-        with open(place.with_suffix(".lock"), "w", encoding="utf-8", opener=open_private) as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with locked(place.with_suffix(".lock")):
             before = load()
             if (after := change(before)) != before:
                 _save(after, place)

@@ -5,8 +5,10 @@ from __future__ import annotations
 import signal
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Final
+
+from logctl.common.system.signals import TERMINATION_SIGNALS, end_by_signal, signal_timer
 
 SIGNAL_CHECK_S: Final = 0.2
 
@@ -24,7 +26,7 @@ def termination_as_interrupt() -> Iterator[None]:
         if len(received) == 1:
             raise KeyboardInterrupt
 
-    candidates = (signal.SIGTERM, signal.SIGHUP) if threading.current_thread() is threading.main_thread() else ()
+    candidates = TERMINATION_SIGNALS if threading.current_thread() is threading.main_thread() else ()
     handled = [number for number in candidates if signal.getsignal(number) is signal.SIG_DFL]
     for number in handled:
         signal.signal(number, interrupt)
@@ -34,22 +36,12 @@ def termination_as_interrupt() -> Iterator[None]:
         for number in handled:
             signal.signal(number, signal.SIG_DFL)
         if received:
-            signal.raise_signal(received[0])
+            end_by_signal(received[0])
 
 
-@contextmanager
-def interruptible_reads() -> Iterator[None]:
+def interruptible_reads() -> AbstractContextManager[None]:
     """Interrupt blocking reads with a timer, so that Python runs the pending signal handlers and reads again.
 
     Otherwise a signal that arrives just before the read begins has no effect until there is input.
     """
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    handler = signal.signal(signal.SIGALRM, lambda number, frame: None)
-    timer = signal.setitimer(signal.ITIMER_REAL, SIGNAL_CHECK_S, SIGNAL_CHECK_S)
-    try:
-        yield
-    finally:
-        signal.setitimer(signal.ITIMER_REAL, *timer)
-        signal.signal(signal.SIGALRM, handler)
+    return signal_timer(lambda: None, SIGNAL_CHECK_S, SIGNAL_CHECK_S)

@@ -18,6 +18,7 @@ from logctl.client.connection.cluster_identity import ExpectedCluster, OtherClus
 from logctl.client.connection.link import Address, Link, State
 from logctl.client.deadline import LOOK_AGAIN_S, Deadline, this_thread
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.system.sockets import ready_sockets
 from logctl.common.trace import tracers
 from logctl.security.channel import Access, Secured
 from logctl.security.route import Route, TunnelDown
@@ -380,7 +381,7 @@ def _advance(links: list[Link], timeout_s: float) -> bool:
         for link in links:
             mask = selectors.EVENT_READ | (selectors.EVENT_WRITE if link.wants_write else 0)
             selector.register(link.fileno(), mask, link)
-        events = selector.select(timeout_s)
+        events = ready_sockets(selector, timeout_s)
     for key, mask in events:
         key.data.advance(readable=bool(mask & selectors.EVENT_READ), writable=bool(mask & selectors.EVENT_WRITE))
     return bool(events)

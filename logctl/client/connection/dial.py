@@ -5,13 +5,13 @@ The owner of a dial calls `advance` at first, and again whenever `fileno` is rea
 
 from __future__ import annotations
 
-import os
 import socket
 import threading
 import time
 from typing import Any, Final
 
 from logctl.common.errors import Unreachable
+from logctl.common.system.sockets import error_text
 from logctl.security.route import Route, TunnelDown, with_tcp_options
 
 _TUNNEL_TIMEOUT_S: Final = 15.0
@@ -134,6 +134,6 @@ def route_hint(route: Route, host: str, port: int) -> str:
 def reason_of(error: Exception) -> str:
     """Return the reason of a socket's error, in lower case."""
     if isinstance(error, OSError) and error.errno is not None and not isinstance(error, socket.gaierror):
-        return os.strerror(error.errno).lower()
+        return error_text(error.errno).lower()
     text = str(error.args[-1]) if error.args else type(error).__name__
     return text[:1].lower() + text[1:]

@@ -47,7 +47,8 @@ from logctl.client.connection.dial import (
 )
 from logctl.client.metadata_request import metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
-from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
+from logctl.common.system.sockets import WRITE_PARTS
+from logctl.security.channel import Access, Channel, Secured
 from logctl.security.route import address_text
 from logctl.wire.api import API_VERSIONS
 from logctl.wire.connection import METADATA, ClientConversation, CorrelatedResponse, expects_response

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
+import sys
 from collections.abc import Callable
 from functools import cache
 from typing import Final
+
+if sys.platform != "win32":
+    import fcntl
 
 _UNSUPPORTED: Final = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY)
 _SYNC_FILE_RANGE_WRITE: Final = 2
@@ -19,7 +22,7 @@ def fsync(descriptor: int, *, data_only: bool = False) -> None:
     On macOS `os.fsync` leaves the data in the drive's cache, so it is used only where the file system lacks
     F_FULLFSYNC.
     """
-    if hasattr(fcntl, "F_FULLFSYNC"):
+    if sys.platform != "win32" and hasattr(fcntl, "F_FULLFSYNC"):
         try:
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
             return
@@ -33,7 +36,9 @@ def fsync(descriptor: int, *, data_only: bool = False) -> None:
 
 
 def fsync_folder(folder: os.PathLike[str]) -> None:
-    """Make the names in a folder durable. Raises OSError."""
+    """Make the names in a folder durable, except on Windows, which has no such call. Raises OSError."""
+    if sys.platform == "win32":
+        return
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         fsync(descriptor)
@@ -53,6 +58,8 @@ def start_writeback(descriptor: int) -> None:
 @cache
 def _sync_file_range() -> Callable[[int, int, int, int], int] | None:
     """The system call, which Python does not offer."""
+    if sys.platform == "win32":
+        return None
     try:
         import ctypes
 

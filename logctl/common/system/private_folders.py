@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+
+from logctl.common.system.files import mode_for_others, open_descriptor
 
 
 def make_private_folder(path: str | Path, parents_mode: int = 0o700) -> None:
     """Create the folder with the mode 0700, and its missing parents. Existing folders keep their modes. Raises
     OSError."""
     folder = Path(path)
+    if sys.platform == "win32" and not folder.is_dir():
+        from logctl.common.system.windows_api import create_private_folder
+
+        folder.parent.mkdir(parents=True, exist_ok=True)
+        with suppress(FileExistsError):
+            create_private_folder(str(folder))
     try:
         folder.mkdir(0o700, exist_ok=True)
     except FileNotFoundError:
@@ -28,7 +37,7 @@ def make_log_directory(path: str | Path) -> None:
 
 def open_private(path: str, flags: int) -> int:
     """Open a file as the `opener` of `open`; a new file gets the mode 0600."""
-    return os.open(path, flags, 0o600)
+    return open_descriptor(path, flags)
 
 
 def close_if_unused(path: Path, *, create: bool) -> str:
@@ -42,7 +51,7 @@ def close_if_unused(path: Path, *, create: bool) -> str:
         if set(os.listdir(path)) <= {"lost+found"}:
             path.chmod(0o700)
     with suppress(OSError):
-        if path.stat().st_mode & 0o001:
+        if mode_for_others(path.stat()) & 0o001:
             return f"other local users can enter {path}, which holds records: run `chmod 700 {shlex.quote(str(path))}`"
     return ""
 

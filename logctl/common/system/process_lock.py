@@ -5,12 +5,14 @@ The kernel releases the lock with the process, so the lock cannot be stale. Apac
 
 from __future__ import annotations
 
-import fcntl
 import os
 import struct
 import sys
 from pathlib import Path
 from typing import Final
+
+if sys.platform != "win32":
+    import fcntl
 
 LOCK: Final = ".lock"
 _POSIX_LOCK = "qqihh" if sys.platform == "darwin" else "hhqqi"
@@ -22,6 +24,7 @@ def take_lock(log_dir: Path) -> int | None:
 
     The lock belongs to the process: opening and closing the file anywhere else in it would release it.
     """
+    assert sys.platform != "win32"
     fd = os.open(log_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -33,6 +36,8 @@ def take_lock(log_dir: Path) -> int | None:
 
 def lock_holder(log_dir: Path) -> int | None:
     """The process that holds the lock, or None. Does not lock."""
+    if sys.platform == "win32":  # which runs no nodes or services
+        return None
     try:
         fd = os.open(log_dir / LOCK, os.O_RDONLY | os.O_CLOEXEC)  # the disk may have become read-only
     except OSError:
@@ -47,6 +52,7 @@ def lock_holder(log_dir: Path) -> int | None:
 
 
 def _lock_query() -> bytes:
+    assert sys.platform != "win32"
     if sys.platform == "darwin":
         return struct.pack(_POSIX_LOCK, 0, 0, 0, fcntl.F_WRLCK, os.SEEK_SET)
     return struct.pack(_POSIX_LOCK + "4x", fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0)

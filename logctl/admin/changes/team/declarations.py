@@ -6,7 +6,6 @@ machine, by cluster id. Both count; of two declarations with the same name, the 
 
 from __future__ import annotations
 
-import fcntl
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -20,6 +19,8 @@ from logctl.client.routing import Cluster
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.common.system.folders import NoHome, state_home
+from logctl.common.system.locks import locked
+from logctl.common.system.private_folders import make_private_folder
 
 if TYPE_CHECKING:
     from logctl.admin.sharing.tables import DocumentTable
@@ -145,9 +146,8 @@ class DeclarationStore(Generic[DeclarationT]):
             raise OperationFailed(f"{self._plural} are stored by cluster id, and this cluster reports no id")
         path = self._path()
         try:
-            path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with open(path.with_suffix(".lock"), "a") as lock:
-                fcntl.flock(lock, fcntl.LOCK_EX)
+            make_private_folder(path.parent)
+            with locked(path.with_suffix(".lock")):
                 clusters = self._by_cluster()
                 kept = {name: entry for name, entry in clusters.get(cluster_id, {}).items() if name not in remove}
                 clusters[cluster_id] = kept | {entry.name: entry for entry in add}

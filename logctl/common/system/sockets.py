@@ -1,0 +1,74 @@
+"""Sending on sockets, waiting for sockets, and the texts of their errors."""
+
+from __future__ import annotations
+
+import errno
+import os
+import select
+import selectors
+import socket
+import sys
+import time
+from collections.abc import Sequence
+from typing import Final
+
+from logctl.common.system.waits import wait_interruptibly
+
+WRITE_PARTS: Final = 64
+_WRITE_BYTES: Final = 256 << 10
+_WINSOCK_TEXTS: Final = {
+    errno.EADDRINUSE: "Address already in use",
+    errno.EADDRNOTAVAIL: "Cannot assign requested address",
+    errno.ECONNABORTED: "Software caused connection abort",
+    errno.ECONNREFUSED: "Connection refused",
+    errno.ECONNRESET: "Connection reset by peer",
+    errno.EHOSTUNREACH: "No route to host",
+    errno.ENETUNREACH: "Network is unreachable",
+    errno.ETIMEDOUT: "Connection timed out",
+}
+"""The texts of Linux. Those of Windows are long sentences in the user's language."""
+_FIRST_WINSOCK_CODE: Final = 10000
+
+
+def send_parts(connection: socket.socket, parts: Sequence[memoryview]) -> int:
+    """Send the beginning of the parts with one call, and return the number of bytes sent. Raises OSError."""
+    if sys.platform == "win32":
+        return connection.send(first_bytes(parts, _WRITE_BYTES))
+    return connection.sendmsg(parts[:WRITE_PARTS])
+
+
+def first_bytes(parts: Sequence[memoryview], max_bytes: int) -> bytes:
+    """Join the parts, up to `max_bytes`."""
+    taken, size = [], 0
+    for part in parts:
+        taken.append(part[: max_bytes - size])
+        size += taken[-1].nbytes
+        if size == max_bytes:
+            break
+    return b"".join(taken)
+
+
+def ready_sockets(selector: selectors.BaseSelector, timeout_s: float) -> list[tuple[selectors.SelectorKey, int]]:
+    """Wait as `selector.select` does on POSIX: the selector may be empty, and Ctrl-C interrupts."""
+    if sys.platform == "win32" and not selector.get_map():
+        time.sleep(max(timeout_s, 0))
+        return []
+    return wait_interruptibly(selector.select, timeout_s)
+
+
+def is_readable(connection: socket.socket, timeout_s: float) -> bool:
+    """Wait until the socket has data or is closed by its peer; False if the time is over first."""
+    if sys.platform == "win32":
+        return bool(select.select([connection], [], [], timeout_s)[0])
+    poller = select.poll()  # select() refuses a descriptor above 1023
+    poller.register(connection, select.POLLIN)
+    return bool(poller.poll(timeout_s * 1000))
+
+
+def error_text(code: int) -> str:
+    """Return the text of a socket's error number."""
+    if sys.platform == "win32" and code >= _FIRST_WINSOCK_CODE:
+        import ctypes
+
+        return _WINSOCK_TEXTS.get(code) or ctypes.FormatError(code).rstrip(". ")
+    return os.strerror(code)
