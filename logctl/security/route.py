@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Mapping
+from contextlib import suppress
 from types import MappingProxyType
 from typing import Final, NamedTuple, Protocol
 
@@ -71,5 +72,6 @@ def with_tcp_options(connection: socket.socket) -> socket.socket:
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     if idle_option := getattr(socket, "TCP_KEEPIDLE", None) or getattr(socket, "TCP_KEEPALIVE", None):  # Linux, macOS
-        connection.setsockopt(socket.IPPROTO_TCP, idle_option, _KEEPALIVE_AFTER_S)
+        with suppress(OSError):  # Wine names the option, but refuses it
+            connection.setsockopt(socket.IPPROTO_TCP, idle_option, _KEEPALIVE_AFTER_S)
     return connection
