@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Iterable
 from pathlib import Path
@@ -13,6 +12,7 @@ import typer
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
 from logctl.common.errors import UsageError
+from logctl.common.system import console
 
 Context = Annotated[
     str | None,
@@ -213,5 +213,5 @@ def _check_terminal() -> None:
         )
     if not sys.stderr.isatty():
         raise UsageError("the dashboard needs standard error to be a terminal", "leave out 2>FILE")
-    if os.environ.get("TERM", "") in ("", "dumb"):
+    if console.is_dumb():
         raise UsageError("the dashboard cannot run when TERM is unset or 'dumb'", "set TERM=xterm-256color")

@@ -20,6 +20,7 @@ from textual.message import Message
 
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.system import console
 from logctl.tui.charts.keys import with_chart_actions
 from logctl.tui.command_line import complete_command, run_command
 from logctl.tui.control.actions import Action
@@ -528,6 +529,10 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._tell_store()
         self.jobs.publish()
         self.navigation.start_again()
+
+    def copy_to_clipboard(self, text: str) -> None:
+        console.copy_to_local_clipboard(text)
+        super().copy_to_clipboard(text)
 
     def shell_command(self, *commands: str) -> str:
         """A pipeline of these commands, each with the flags that name the shown cluster."""

@@ -203,8 +203,8 @@ def replay(path: Path, view: str, argument: str) -> None:
     recording = load(path)
 
     from logctl.tui.recordings.replay import ReplayApp
-    from logctl.tui.terminal.driver import AskingDriver
+    from logctl.tui.terminal.driver import TerminalDriver
 
     app = ReplayApp(RecordingPlayer(recording), (view, argument))
-    app.driver_class = AskingDriver
+    app.driver_class = TerminalDriver
     app.run_to_end()

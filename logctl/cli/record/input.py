@@ -8,7 +8,6 @@ flag, so that none is half taken. A second Ctrl-C interrupts whatever goes on.
 from __future__ import annotations
 
 import os
-import select
 import signal
 import stat
 import sys
@@ -21,8 +20,8 @@ from logctl.cli.shell.signals import SIGNAL_CHECK_S
 from logctl.common.errors import UsageError
 from logctl.common.files.lines import Documents, Payloads
 from logctl.common.files.sizes import RECORD_MAX_BYTES, check_size
+from logctl.common.system.timed_input import TimedRead, timed_reader
 
-_CHUNK_BYTES: Final = 1 << 20
 LINE_LIMIT_BYTES: Final = 64 << 20
 
 
@@ -64,14 +63,14 @@ class Interrupts:
         if again or self._may_raise:
             raise KeyboardInterrupt
 
-    def read(self, descriptor: int) -> bytes:
+    def read(self, timed_read: TimedRead) -> bytes:
         """What there is to read, waiting for it; nothing at the end of the input, and when Ctrl-C was pressed before or
         while waiting."""
         self._may_raise = True
         try:
             while not self.pending:  # a signal just before a blocking read would not interrupt the read
-                if select.select([descriptor], [], [], SIGNAL_CHECK_S)[0]:
-                    return os.read(descriptor, _CHUNK_BYTES)
+                if (chunk := timed_read(SIGNAL_CHECK_S)) is not None:
+                    return chunk
             return b""
         except KeyboardInterrupt:
             return b""
@@ -100,10 +99,11 @@ def chunks(
 ) -> Iterator[bytes | None]:
     """What can be read, as it comes; None before a read that may block, once nothing has come for `patience_s`. Ends
     with the input or with Ctrl-C."""
+    timed_read = timed_reader(descriptor)
     while not interrupts.pending:
-        if not select.select([descriptor], [], [], patience_s())[0]:
+        if (chunk := timed_read(patience_s())) is None:
             yield None
-        chunk = interrupts.read(descriptor)
+            chunk = interrupts.read(timed_read)
         if not chunk:
             return
         yield chunk
@@ -156,14 +156,11 @@ def opened(name: str) -> Iterator[int]:
         yield sys.stdin.fileno()
         return
     try:
-        descriptor = os.open(name, os.O_RDONLY)
-        os.read(descriptor, 0)
+        file = open(name, "rb", buffering=0)  # noqa: SIM115 - closed below
     except OSError as error:
         raise UsageError(f"cannot read {name}: {error.strerror}") from None
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
+    with file:
+        yield file.fileno()
 
 
 def check(names: Iterable[str]) -> None:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
@@ -28,6 +27,7 @@ from logctl.cli.shell.progress import Account
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
 from logctl.common.files.sizes import OUTPUT_MAX_BYTES, OUTPUT_VALUES_MAX, VALUES_MAX
+from logctl.common.system import console
 
 
 @runtime_checkable
@@ -173,7 +173,7 @@ def _shares_destination() -> bool:
     """Return whether stdout and stderr lead to the same place. Otherwise the reader of stderr does not see the
     preview."""
     try:
-        return os.path.sameopenfile(sys.stdout.fileno(), sys.stderr.fileno())
+        return console.is_same_destination(sys.stdout.fileno(), sys.stderr.fileno())
     except (OSError, ValueError):
         return False
 

@@ -19,6 +19,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
 from logctl.common.errors import LogctlError, PartialFailure, UsageError
+from logctl.common.system import console
 
 
 class Format(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -225,19 +226,19 @@ def finish(errors: Mapping[str, LogctlError]) -> None:
 
 
 def as_json(document: object) -> str:
-    return neutral_json(json.dumps(document, indent=2, ensure_ascii=False)) + "\n"
+    return neutral_json(json.dumps(document, indent=2, ensure_ascii=console.may_recode_stdout())) + "\n"
 
 
 def as_json_line(document: object) -> str:
     """Format the document as one line of JSON."""
-    return neutral_json(json.dumps(document, ensure_ascii=False)) + "\n"
+    return neutral_json(json.dumps(document, ensure_ascii=console.may_recode_stdout())) + "\n"
 
 
 def _json_pieces(document: object) -> Iterator[str]:
     """Yield the text of `as_json` in pieces, so that a large text is never held whole."""
     from itertools import islice
 
-    pieces = json.JSONEncoder(indent=2, ensure_ascii=False).iterencode(document)
+    pieces = json.JSONEncoder(indent=2, ensure_ascii=console.may_recode_stdout()).iterencode(document)
     while piece := "".join(islice(pieces, 10_000)):
         yield neutral_json(piece)
     yield "\n"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from functools import cache
 from typing import Final
@@ -10,6 +9,7 @@ from typing import Final
 from logctl.cli.shell.signals import interruptible_reads, termination_as_interrupt
 from logctl.common.errors import UsageError
 from logctl.common.files.input_clock import waiting_for_input
+from logctl.common.system import console
 
 _NOT_TEXT: Final = "is not valid text in the terminal's encoding"
 
@@ -32,7 +32,7 @@ def ask_line(prompt: str) -> str:
 def ask_unseen(purpose: str) -> str:
     """Prompt for a secret without echo, once in a process. Reads the terminal even if stdin is redirected. Raises
     UsageError without a terminal."""
-    if not (sys.stderr.isatty() and _has_terminal()):
+    if not (sys.stderr.isatty() and console.has_terminal()):
         raise UsageError("there is no terminal in which to ask for this secret", where=purpose)
     return _read_unseen(f"{purpose} (not shown): ", purpose)
 
@@ -64,11 +64,3 @@ def _read_unseen(prompt: str, purpose: str) -> str:
             raise
         problem = "was not given" if isinstance(error, EOFError) else _NOT_TEXT
         raise UsageError(f"the secret {problem} at the prompt '{purpose}'") from None
-
-
-def _has_terminal() -> bool:
-    try:
-        os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
-    except OSError:
-        return False
-    return True

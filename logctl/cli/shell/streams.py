@@ -8,6 +8,7 @@ same rules:
   only once: what is written after that is dropped, so that the interpreter reports no error at its end.
 - stderr never raises: a change that is under way does not end because its messages cannot be shown.
 - A character that the locale's encoding lacks is written as its escape.
+- On Windows the encoding is UTF-8, and a file or a pipe gets the same line ends as on Linux.
 """
 
 from __future__ import annotations
@@ -15,6 +16,8 @@ from __future__ import annotations
 import io
 import os
 import sys
+
+from logctl.common.system import console
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:  # `typing` takes a third of the time of `logctl --version`
@@ -33,6 +36,7 @@ def prepare() -> None:
     """Open the closed standard streams, and wrap stdout and stderr as the module's docstring describes."""
     for number in _STREAMS:
         _open_if_closed(number)
+    console.prepare()
     if sys.stdin is None:
         sys.stdin = open(os.devnull, encoding="utf-8")  # noqa: SIM115 - it stays open as long as the process
     if sys.stdout is sys.__stdout__:
@@ -57,9 +61,10 @@ def _writer(number: int, before: Any, *, raises: bool) -> io.TextIOWrapper:
     if before is None:
         number, encoding, by_line = os.open(os.devnull, os.O_WRONLY), "utf-8", False
     else:
-        encoding, by_line = before.encoding, before.line_buffering or before.write_through
-    buffered = _Buffer(number, raises)
-    return io.TextIOWrapper(buffered, encoding=encoding, errors="backslashreplace", line_buffering=by_line)
+        encoding, by_line = console.output_encoding(before.encoding), before.line_buffering or before.write_through
+    buffered = (_RecodedBuffer if number == 1 and console.may_recode_stdout() else _Buffer)(number, raises)
+    newline = None if buffered.isatty() else "\n"
+    return io.TextIOWrapper(buffered, encoding, errors="backslashreplace", newline=newline, line_buffering=by_line)
 
 
 class _Buffer(io.BufferedWriter):
@@ -70,9 +75,13 @@ class _Buffer(io.BufferedWriter):
     """
 
     def __init__(self, number: int, raises: bool) -> None:
-        super().__init__(io.FileIO(number, "w", closefd=False))
+        # Unlike FileIO, `open` gives a Windows console the raw file that writes Unicode.
+        super().__init__(open(number, "wb", buffering=0, closefd=False))  # noqa: SIM115
         self._raises = raises
         self._lost = False
+
+    def isatty(self) -> bool:
+        return console.is_terminal(self.fileno())
 
     def write(self, data: Any) -> int:
         if not self._lost:
@@ -94,7 +103,23 @@ class _Buffer(io.BufferedWriter):
             raise error
         self._lost = True
         if self._raises:
-            raise (ReaderGone() if isinstance(error, BrokenPipeError) else OutputLost(error.strerror)) from None
+            raise (ReaderGone() if console.is_closed_pipe(error) else OutputLost(error.strerror)) from None
+
+
+class _RecodedBuffer(_Buffer):
+    """The buffer of a pipe that PowerShell may decode with a code page. Warns at the first byte outside ASCII."""
+
+    _has_warned = False
+
+    def write(self, data: Any) -> int:
+        if not self._has_warned and not bytes(data).isascii():
+            self._has_warned = True
+            print(
+                "warning: the output is UTF-8 and the console's code page is not, so PowerShell may change characters "
+                "outside ASCII; first run: $OutputEncoding = [Console]::OutputEncoding = [Text.UTF8Encoding]::new()",
+                file=sys.stderr,
+            )
+        return super().write(data)
 
 
 def printed(text: str) -> int:

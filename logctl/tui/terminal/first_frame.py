@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import os
 import sys
-import termios
 import threading
-import tty
+from collections.abc import Callable
 from types import TracebackType
-from typing import Any, Final
+from typing import Final
 
 from logctl.admin.listings.text import neutral
+from logctl.common.system import console
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.view import ResourceView
 from logctl.tui.views import tab_number
@@ -43,7 +43,7 @@ class FirstFrame:
         self.is_left = False
         """Whether the application has put the terminal back to its normal screen."""
         self._over = False
-        self._mode: list[Any] | None = None
+        self._restore_mode: Callable[[], None] | None = None
         self._lock = threading.Lock()
         self._file = sys.__stderr__ or sys.stderr
         """Textual writes there too."""
@@ -54,20 +54,19 @@ class FirstFrame:
     def begin(self) -> None:
         """Take the terminal; before Textual is imported. Not done on entering, where an interrupt would leave the
         terminal as it is then."""
-        descriptor = sys.stdin.fileno()
-        self._mode = termios.tcgetattr(descriptor)
-        tty.setcbreak(descriptor)
+        self._restore_mode = console.save_input_mode()
+        console.hold_typed_keys()
         self._write(ALTERNATE_SCREEN + _HIDE_CURSOR)
         self.draw()
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if self._mode is None:
+        if self._restore_mode is None:
             return
         if not self.is_left:
             self._write(_SHOW_CURSOR + NORMAL_SCREEN)
-        termios.tcsetattr(sys.stdin.fileno(), termios.TCSADRAIN, self._mode)
+        self._restore_mode()
 
     def draw(self) -> None:
         """Draw what is in the store; called by worker threads as well."""

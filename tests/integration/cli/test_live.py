@@ -21,6 +21,7 @@ from support.fixtures.cli import Logctl, command, environment, lines, make_topic
 from support.waiting import wait_until
 
 from logctl.cli.record.input import Interrupts, chunks
+from logctl.common.system.timed_input import timed_reader
 
 
 @contextmanager
@@ -109,7 +110,7 @@ def test_ctrl_c_just_before_a_wait_for_input_ends_it_as_one_during_the_wait() ->
         with Interrupts() as interrupts:
             os.kill(os.getpid(), signal.SIGINT)
             assert interrupts.pending
-            assert interrupts.read(reading) == b""
+            assert interrupts.read(timed_reader(reading)) == b""
             assert list(chunks(reading, interrupts)) == []
     finally:
         os.close(reading)
