@@ -16,7 +16,7 @@ def main() -> int:
     """Run the command that the arguments name; answers the exit code."""
     try:
         if os.getpid() == 1:
-            from logctl.common.init_process import fork_under_init
+            from logctl.common.system.init_process import fork_under_init
 
             fork_under_init()
         return _run()
