@@ -26,6 +26,7 @@ from logctl.api.values import Duration, File, Names, Settings, plain_value
 from logctl.client.deadline import Deadline
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import Cancelled, DeadlineExceeded, UsageError
+from logctl.common.system.waits import wait_interruptibly
 from logctl.security.secrets import Secret
 
 Value = TypeVar("Value")
@@ -81,7 +82,7 @@ class Connection(Nouns):
         while not (value := condition()):
             if deadline.expired:
                 raise DeadlineExceeded(f"the condition was not met {deadline.limit}")
-            if self._sessions.closed.wait(min(interval_s, deadline.left_s)):
+            if wait_interruptibly(self._sessions.closed.wait, min(interval_s, deadline.left_s)):
                 raise Cancelled("the connection was closed during the wait")
         return value
 

@@ -31,11 +31,6 @@ def request_timeout_ms(timeout_s: float) -> int:
     return max(1, min(int(timeout_s * 1000), 0x7FFFFFFF))
 
 
-def boot_time_s() -> float:
-    """A monotonic clock that runs on while the machine is suspended, for times that other machines count too."""
-    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))  # the latter does so on macOS
-
-
 def now_ms() -> int:
     """The wall clock, for timestamps of records."""
     return time.time_ns() // 1_000_000

@@ -22,7 +22,7 @@ from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.topics import TopicCreation, create_topics
 from logctl.client.consuming.read_errors import LogTruncated, TopicCreatedAgain
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
-from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
+from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import Range, list_offsets, ranges
 from logctl.client.producing.producer import ProduceOptions, Producer
@@ -30,6 +30,7 @@ from logctl.client.producing.transaction_requests import NO_IDENTITY, Transactio
 from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.system.clocks import boot_time_s
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.record_list import read_records

@@ -91,7 +91,8 @@ class Detached:
         try:
             self.end(signal.SIGTERM, timeout_s)
         except TimeoutExpired:
-            self.end(signal.SIGKILL)
+            self.process.kill()
+            self.process.wait()
 
     def _lines(self, deadline: float) -> list[bytes]:
         wait_s = min(max(0.0, deadline - time.monotonic()), 2_000_000)  # epoll waits for at most 2^31 ms

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from logctl.common.atomic_write import atomic_write
-from logctl.common.system.files import open_descriptor
+from logctl.common.system.files import occupied_bytes, open_descriptor
 from logctl.common.system.locks import wait_for_lock
 
 RESERVE_FILE: Final = ".logctl-reserve"
@@ -36,7 +36,7 @@ def reserved_bytes(log_dir: str) -> int:
         status = os.stat(f"{log_dir}/{RESERVE_FILE}")
     except OSError:
         return 0
-    return min(status.st_size, status.st_blocks * 512)
+    return occupied_bytes(status)
 
 
 def fill_reserve(log_dir: str, size_bytes: int) -> None:

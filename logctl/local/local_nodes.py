@@ -131,6 +131,11 @@ def memory_bytes(pid: int) -> int | None:
         return int(kib) * 1024 if kib.isdecimal() else None
 
 
+def continue_process(pid: int) -> None:
+    """Let a suspended process run again. Raises OSError."""
+    os.kill(pid, signal.SIGCONT)
+
+
 def is_suspended(node: LocalNode) -> bool:
     """Whether the node's process is stopped by a signal, such as SIGSTOP."""
     if node.pid is None or node.pid <= 0:

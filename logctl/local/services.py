@@ -223,6 +223,10 @@ def _process_handle(pid: int) -> Iterator[int | None]:
             os.close(handle)
 
 
+def kill_service(service: LocalService) -> None:
+    signal_service(service, signal.SIGKILL)
+
+
 def ask_service_to_stop(service: LocalService) -> None:
     """Send SIGTERM, unless the service is stopping: a second signal would end it at once."""
     if service.state != "stopping":

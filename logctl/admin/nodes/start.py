@@ -7,8 +7,6 @@ it; where this client cannot log in to the cluster, the node's own report counts
 
 from __future__ import annotations
 
-import os
-import signal
 import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
@@ -257,7 +255,7 @@ def resume(node: LocalNode) -> None:
     """Continue the node's process if it is suspended. Raises OperationFailed."""
     if node.pid is not None and local_nodes.is_suspended(node):
         try:
-            os.kill(node.pid, signal.SIGCONT)
+            local_nodes.continue_process(node.pid)
         except OSError as error:
             raise OperationFailed(f"cannot resume node {node.node_id} (process {node.pid}): {error.strerror}") from None
 

@@ -23,6 +23,7 @@ from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
+from logctl.common.system.signals import TERMINATION_SIGNALS
 from logctl.local import lifecycle, local_nodes
 from logctl.local.folder_logins import has_logins, publish_registry
 from logctl.local.metrics_ports import stored_metrics_address
@@ -366,8 +367,8 @@ def _stopped_at_exit(folder: Path) -> Iterator[set[int]]:
     command = [sys.executable, "-P", "-m", "logctl.cli.local.folder_services", str(folder), *map(str, earlier)]
     quiet = subprocess.DEVNULL
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=quiet, stderr=quiet, start_new_session=True) as keeper:
-        numbers = [signal.SIGTERM, signal.SIGINT]
-        numbers += [signal.SIGHUP] if signal.getsignal(signal.SIGHUP) is signal.SIG_DFL else []
+        numbers = {signal.SIGTERM, signal.SIGINT}
+        numbers |= {number for number in TERMINATION_SIGNALS if signal.getsignal(number) is signal.SIG_DFL}
         handlers = {number: signal.signal(number, signal.default_int_handler) for number in numbers}
         try:
             yield earlier

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import signal
 import subprocess
 import sys
 import tempfile
@@ -136,7 +135,7 @@ def stop_services(chosen: Sequence[LocalService], timeout_s: float, *, force: bo
     running = [service for service in chosen if service.is_running]
     for service in running:
         if force:
-            services.signal_service(service, signal.SIGKILL)
+            services.kill_service(service)
         else:
             services.ask_service_to_stop(service)
     for service in chosen:

@@ -11,7 +11,7 @@ import time
 from typing import Any, Final
 
 from logctl.common.errors import Unreachable
-from logctl.common.system.sockets import error_text
+from logctl.common.system.sockets import addresses_of, error_text
 from logctl.security.route import Route, TunnelDown, with_tcp_options
 
 _TUNNEL_TIMEOUT_S: Final = 15.0
@@ -35,7 +35,7 @@ class DirectDial:
         self._candidates: list[Any] = []
         self._refusals: list[str] = []
         try:
-            self._candidates = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+            self._candidates = addresses_of(host, port)
         except (socket.gaierror, UnicodeError) as error:
             self._refusals.append(f"the host name does not resolve ({reason_of(error)})")
 
@@ -47,7 +47,7 @@ class DirectDial:
         while self._socket is not None or self._candidates:
             try:
                 if self._socket is None:
-                    family, _, _, _, address = self._candidates.pop(0)
+                    family, address = self._candidates.pop(0)
                     self._socket = with_tcp_options(socket.socket(family, socket.SOCK_STREAM))
                     self._socket.setblocking(False)
                     self._socket.connect(address)

@@ -45,6 +45,13 @@ def replace_file(source: Path, target: Path) -> None:
     source.replace(target)
 
 
+def occupied_bytes(status: os.stat_result) -> int:
+    """Return the size of a file without its holes, where the system reports them."""
+    if sys.platform == "win32":
+        return status.st_size
+    return min(status.st_size, status.st_blocks * 512)
+
+
 def mode_for_others(status: os.stat_result) -> int:
     """Return the permission bits of the group and of other users. Windows has no such bits, and its access lists are
     not examined."""

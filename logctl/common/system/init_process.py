@@ -9,6 +9,9 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
+
+assert sys.platform != "win32"
 
 _FROM_TERMINAL = {signal.SIGINT, signal.SIGQUIT}
 _FORWARDED = _FROM_TERMINAL | {signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2}

@@ -26,11 +26,10 @@ def try_lock(descriptor: int, *, shared: bool = False) -> bool:
     """Lock a file without waiting, and return whether that was possible. Raises OSError."""
     if sys.platform == "win32":
         return try_lock_byte(descriptor, _LOCKED_BYTE, shared=shared)
-    try:
+    with suppress(BlockingIOError):
         fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True
+        return True
+    return False
 
 
 def wait_for_lock(descriptor: int) -> None:

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import sys
+from typing import Final
 
 from logctl.common.errors import UsageError
+
+IS_POSIX: Final = sys.platform != "win32"
 
 
 def require_posix(subject: str) -> None:
     """Raise UsageError on Windows. `subject` begins the sentence, as "`logctl up`" or "a rehearsal" does."""
-    if sys.platform == "win32":
-        raise UsageError(f"{subject} needs Linux or macOS: on Windows, use WSL or logctl's container image")
+    if not IS_POSIX:
+        raise posix_refusal(subject)
+
+
+def posix_refusal(subject: str) -> UsageError:
+    return UsageError(f"{subject} needs Linux or macOS: on Windows, use WSL or logctl's container image")

@@ -11,8 +11,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
-if sys.platform != "win32":
-    import fcntl
+from logctl.common.system.posix_only import posix_refusal
 
 LOCK: Final = ".lock"
 _POSIX_LOCK = "qqihh" if sys.platform == "darwin" else "hhqqi"
@@ -24,7 +23,10 @@ def take_lock(log_dir: Path) -> int | None:
 
     The lock belongs to the process: opening and closing the file anywhere else in it would release it.
     """
-    assert sys.platform != "win32"
+    if sys.platform == "win32":
+        raise posix_refusal("a node or a service")
+    import fcntl
+
     fd = os.open(log_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -38,12 +40,14 @@ def lock_holder(log_dir: Path) -> int | None:
     """The process that holds the lock, or None. Does not lock."""
     if sys.platform == "win32":  # which runs no nodes or services
         return None
+    import fcntl
+
     try:
         fd = os.open(log_dir / LOCK, os.O_RDONLY | os.O_CLOEXEC)  # the disk may have become read-only
     except OSError:
         return None
     try:
-        reply = fcntl.fcntl(fd, fcntl.F_GETLK, _lock_query())
+        reply = fcntl.fcntl(fd, fcntl.F_GETLK, _lock_query(fcntl.F_WRLCK))
     finally:
         os.close(fd)
     fields = struct.unpack_from(_POSIX_LOCK, reply)
@@ -51,8 +55,7 @@ def lock_holder(log_dir: Path) -> int | None:
     return None if kind == fcntl.F_UNLCK else pid
 
 
-def _lock_query() -> bytes:
-    assert sys.platform != "win32"
+def _lock_query(kind: int) -> bytes:
     if sys.platform == "darwin":
-        return struct.pack(_POSIX_LOCK, 0, 0, 0, fcntl.F_WRLCK, os.SEEK_SET)
-    return struct.pack(_POSIX_LOCK + "4x", fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0)
+        return struct.pack(_POSIX_LOCK, 0, 0, 0, kind, os.SEEK_SET)
+    return struct.pack(_POSIX_LOCK + "4x", kind, os.SEEK_SET, 0, 0, 0)

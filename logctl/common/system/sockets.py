@@ -30,6 +30,14 @@ _WINSOCK_TEXTS: Final = {
 _FIRST_WINSOCK_CODE: Final = 10000
 
 
+def addresses_of(host: str, port: int) -> list[tuple[socket.AddressFamily, tuple[object, ...]]]:
+    """Resolve a TCP address, in the order in which to try the results. Raises socket.gaierror and UnicodeError."""
+    found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    if sys.platform == "win32" and host.lower() == "localhost":  # ::1 comes first, and takes two seconds to refuse
+        found = sorted(found, key=lambda entry: entry[0] != socket.AF_INET)
+    return [(family, address) for family, _, _, _, address in found]
+
+
 def send_parts(connection: socket.socket, parts: Sequence[memoryview]) -> int:
     """Send the beginning of the parts with one call, and return the number of bytes sent. Raises OSError."""
     if sys.platform == "win32":
@@ -68,7 +76,5 @@ def is_readable(connection: socket.socket, timeout_s: float) -> bool:
 def error_text(code: int) -> str:
     """Return the text of a socket's error number."""
     if sys.platform == "win32" and code >= _FIRST_WINSOCK_CODE:
-        import ctypes
-
-        return _WINSOCK_TEXTS.get(code) or ctypes.FormatError(code).rstrip(". ")
+        return _WINSOCK_TEXTS.get(code, f"Socket error {code}")
     return os.strerror(code)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from logctl.common.metrics.exposition import Family
-from logctl.common.metrics.process import disk_bytes
+from logctl.common.system.process_usage import disk_bytes
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.monitoring.broker_metrics import counter
 from logctl.wire.api import API

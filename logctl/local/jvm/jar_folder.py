@@ -6,10 +6,10 @@ leave either everything or nothing.
 
 from __future__ import annotations
 
-import fcntl
 import shutil
 from pathlib import Path
 
+from logctl.common.system.locks import locked
 from logctl.common.system.private_folders import make_private_folder
 from logctl.local.jvm.maven import MavenRequest, Progress, copy_artifacts
 
@@ -17,8 +17,7 @@ from logctl.local.jvm.maven import MavenRequest, Progress, copy_artifacts
 def fill_jar_folder(request: MavenRequest, lib: Path, progress: Progress | None) -> None:
     """Fetch the jars, unless the folder is complete. Raises the errors of `copy_artifacts`."""
     make_private_folder(lib.parent)
-    with (lib.parent / "lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with locked(lib.parent / "lock", 0o666):
         if not lib.is_dir() or missing_jar(lib):
             _run_maven(request, lib, progress)
 

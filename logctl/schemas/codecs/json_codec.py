@@ -2,23 +2,24 @@
 
 A schema's patterns and combinations can take exponential time, so a validation has a limit of CPU time. Only a signal
 interrupts a regular expression, and only in the main thread: other threads validate in a process of their own.
+Windows has no such signal, and so no limit.
 """
 
 from __future__ import annotations
 
 import json
 import math
-import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Iterator, ValuesView
-from contextlib import contextmanager
+from collections.abc import ValuesView
+from contextlib import AbstractContextManager
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, Final
 
 from logctl.common.files import exact_json
+from logctl.common.system.signals import signal_timer
 from logctl.schemas.codecs.codec import DataMisfit, DecodedData, shortened
 from logctl.schemas.formats import JSON, Schema, parse
 from logctl.schemas.schema import all_references
@@ -110,18 +111,11 @@ def _validate(schema: Any, data: bytes) -> None:
             raise DataMisfit(reason).within(*found.absolute_path)
 
 
-@contextmanager
-def _cpu_limit(limit_s: float) -> Iterator[None]:
-    def expire(*_: object) -> None:
+def _cpu_limit(limit_s: float) -> AbstractContextManager[None]:
+    def expire() -> None:
         raise ValueError(f"the JSON Schema validation was stopped after {limit_s:.0f} s of CPU time")
 
-    before = signal.signal(signal.SIGVTALRM, expire)
-    signal.setitimer(signal.ITIMER_VIRTUAL, limit_s, 0.1)
-    try:
-        yield
-    finally:
-        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-        signal.signal(signal.SIGVTALRM, before)
+    return signal_timer(expire, limit_s, 0.1, cpu_time=True)
 
 
 def _validate_in_process(schema: Schema, data: bytes) -> None:

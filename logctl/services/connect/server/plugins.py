@@ -11,7 +11,6 @@ A plugin appears by one rename when it is complete, so an interrupted installati
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import json
 import re
@@ -25,6 +24,7 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.system import folders
+from logctl.common.system.locks import locked
 from logctl.common.system.private_folders import make_private_folder
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
 from logctl.services.connect.server import KAFKA_VERSION
@@ -172,8 +172,7 @@ def _changing(home: Path) -> Iterator[Path]:
     staging = home / ".staging"
     try:
         make_private_folder(home)
-        with (home / ".lock").open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with locked(home / ".lock", 0o666):
             shutil.rmtree(staging, ignore_errors=True)
             staging.mkdir()
             try:

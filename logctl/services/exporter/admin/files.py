@@ -22,6 +22,7 @@ from typing import Final, Literal, NamedTuple
 
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.system.files import open_descriptor
 from logctl.services.exporter.admin import prometheus
 from logctl.services.exporter.admin.alerts import rules_text
 from logctl.services.exporter.admin.grafana import dashboard_text
@@ -136,7 +137,7 @@ def _back_up(path: Path) -> Path:
     """Earlier backups stay. The copy has the file's permissions, since a user may have added passwords."""
     names = (path.with_name(f"{path.name}.bak{number if number > 1 else ''}") for number in count(1))
     backup = next(name for name in names if not os.path.lexists(name))
-    with open(os.open(backup, os.O_WRONLY | os.O_CREAT | os.O_EXCL, path.stat().st_mode & 0o777), "wb") as file:
+    with open(open_descriptor(backup, os.O_WRONLY | os.O_CREAT | os.O_EXCL, path.stat().st_mode & 0o777), "wb") as file:
         file.write(path.read_bytes())
     return backup
 

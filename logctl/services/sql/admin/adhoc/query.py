@@ -21,6 +21,7 @@ import duckdb
 from logctl.admin.contexts.session import Session
 from logctl.client.consuming.read_errors import OffsetsGone
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed, UsageError
+from logctl.common.system.files import replace_file
 from logctl.services.sql.admin.adhoc.declared_names import DeclaredNames
 from logctl.services.sql.admin.adhoc.pull_attempts import ROW_FAILURES, PullAttempts, with_common_conditions
 from logctl.services.sql.admin.adhoc.reads import AdhocReads
@@ -339,9 +340,9 @@ def _write_parquet(reads: AdhocReads, database: duckdb.DuckDBPyConnection, parti
     run_streamed(database.cursor(), [copy], {}, reads.turn)
     [(rows,)] = database.execute(f"SELECT count(*) FROM {_RESULT}").fetchall()
     try:
-        with partial_file.open("rb") as written:
+        with partial_file.open("r+b") as written:  # Windows flushes only a writable file
             os.fsync(written.fileno())
-        partial_file.replace(target)
+        replace_file(partial_file, target)
     except OSError as error:
         raise OperationFailed(f"the Parquet file {target} cannot be written: {error.strerror}") from None
     return f"wrote {rows:,} {'row' if rows == 1 else 'rows'} to {target}"
