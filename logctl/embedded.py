@@ -30,6 +30,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.system.posix_only import require_posix
 from logctl.common.system.private_folders import open_private
 from logctl.tier.names import METADATA_TOPIC
 
@@ -84,6 +85,7 @@ class Node:
     def start(self) -> Node:
         """Start it and wait until it answers. Raises LogctlError when it does not come up."""
         assert self._runner is None, "the logctl.embedded node is already running"
+        require_posix("an embedded node")
         runner = _Process() if self.mode == "process" else _Thread()
         try:
             self._addresses = runner.start(self._port, self._settings, self._timeout_s)
@@ -200,6 +202,7 @@ class SchemaRegistry:
         from logctl.common.extras import require_packages
 
         assert self._thread is None, "the embedded schema registry is already running"
+        require_posix("an embedded schema registry")
         require_packages("the schema registry", {"aiohttp": "aiohttp"})
         from logctl.services.registry.server.embedded import RegistryThread
 

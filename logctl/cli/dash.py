@@ -13,6 +13,7 @@ from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
 from logctl.common.errors import UsageError
 from logctl.common.system import console
+from logctl.common.system.posix_only import require_posix
 
 Context = Annotated[
     str | None,
@@ -129,7 +130,7 @@ def dash_command(
       logctl dash --demo --incident broker
       logctl dash messages orders --mask 'value:$.card'
     """
-    _check_incidents(incidents or (), demo)
+    _check_demo(incidents or (), demo)
     _check_terminal()
     if (replay or demo) and (context or bootstrap or command_config):
         raise UsageError(
@@ -163,7 +164,9 @@ def _properties(masks: Iterable[str], registry: str | None, connect: str | None,
     return properties + ([f"logctl.schema.location={schema}"] if schema else [])
 
 
-def _check_incidents(incidents: Iterable[str], demo: bool) -> None:
+def _check_demo(incidents: Iterable[str], demo: bool) -> None:
+    if demo:
+        require_posix("the demo")
     for name in incidents:
         from logctl.sandbox.demo.cluster import check_incident
 

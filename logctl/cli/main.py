@@ -18,6 +18,7 @@ from typer.core import TyperGroup
 
 from logctl.admin.command_nesting import PARENTS, unnested
 from logctl.admin.plugins import service_commands
+from logctl.cli.posix_commands import check_system
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import as_json_line, fail, flush, stdout, write_data
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
@@ -277,6 +278,8 @@ def _invoke(arguments: list[str]) -> int:
             from logctl.cli.help_screens import arrange_help
 
             arrange_help(command, with_details=with_details)
+        else:
+            check_system(words)
         try:
             result = command.main(words, prog_name=program, standalone_mode=False)
             return result if isinstance(result, int) else Exit.DONE

@@ -26,6 +26,7 @@ from logctl.client.connection.client import Client, parse_addresses, refuse_cred
 from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
+from logctl.common.system.posix_only import NO_CLUSTER_HINT
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context
@@ -288,8 +289,5 @@ def _local(target: ClusterTarget) -> list[Address]:
     if found is None and target.broker_optional:
         return []
     if found is None:
-        raise UsageError(
-            "no cluster was named, and no local node is running",
-            "start a node with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT",
-        )
+        raise UsageError("no cluster was named, and no local node is running", NO_CLUSTER_HINT)
     return [Address(*found)]

@@ -15,6 +15,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequ
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.common.errors import UsageError
+from logctl.common.system.posix_only import require_posix
 from logctl.local.local_nodes import data_flag
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ class RecoverQuorum(NamedTuple):
     port: int | None
 
     def check(self) -> None:
+        require_posix("the recovery of a quorum")
         if bool(self.config) == bool(self.data):
             raise UsageError("select the stopped nodes with either --config FILE or --data DIR")
         if self.port is not None and self.config:

@@ -12,6 +12,7 @@ from logctl.cli.apache.failures import print_failure
 from logctl.cli.apache.options import GivenOptions, Misused, Table, parse, table_of
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
 from logctl.common.errors import LogctlError
+from logctl.common.system.posix_only import IS_POSIX, posix_refusal
 
 KAFKA_VERSION: Final = "4.4.0"
 """The release whose scripts these are."""
@@ -43,6 +44,7 @@ SCRIPTS: Final = {
     "kafka-server-start": "server_start",
 }
 """Name without .sh -> the module in this folder."""
+_POSIX_SCRIPTS: Final = ("kafka-storage", "kafka-server-start")
 
 
 class ScriptModule(Protocol):
@@ -73,6 +75,9 @@ def run_script(words: Sequence[str]) -> int:
             file=sys.stderr,
         )
         return 1
+    if name in _POSIX_SCRIPTS and not IS_POSIX and "--help" not in words:
+        print(posix_refusal(name).message, file=sys.stderr)
+        return 2
     module: ScriptModule = import_module(f"logctl.cli.apache.{SCRIPTS[name]}")
     try:
         code = _run(module, words[1:])

@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 from logctl.cli.local.terminal import TERMINAL
 from logctl.common.errors import LogctlError
 from logctl.common.system.folders import NoHome
+from logctl.common.system.posix_only import IS_POSIX
 from logctl.local import lifecycle, local_nodes
 from logctl.local.start_flags import SERVICES_FILE, StartFlags
 
@@ -56,6 +57,8 @@ _SWITCHES: Final = {"--ephemeral": "ephemeral", "--until-eof": "until_eof"}
 
 def quick_start(arguments: Sequence[str]) -> int | None:
     """Run the node that the arguments ask for until it stops; the exit code, or None when this is for Typer to read."""
+    if not IS_POSIX:
+        return None
     words = list(arguments)
     if words[:1] == ["up"]:
         flags = _read(words[1:], _UP, _SWITCHES)

@@ -34,6 +34,7 @@ from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes, add_reads
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
+from logctl.common.system.posix_only import require_posix
 from logctl.local import lifecycle, local_nodes
 from logctl.local.start_flags import StartFlags, check_format
 from logctl.local.start_options import StartOptions, load
@@ -162,6 +163,7 @@ def start(
 
 
 def _run_in_foreground(config: str | None, flags: StartFlags, *, translate: bool) -> None:
+    require_posix("a local node")
     if not _is_apache(flags):
         run_bundled(config, flags)
     elif config is None:

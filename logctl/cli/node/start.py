@@ -12,6 +12,7 @@ from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.cli.shell.command import StartingOptions
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
+from logctl.common.system.posix_only import require_posix
 from logctl.local import known_folders, local_nodes
 from logctl.local.local_cluster import load_layout
 from logctl.local.start_flags import StartFlags
@@ -25,6 +26,8 @@ def start_local(options: StartingOptions, nodes: Sequence[str], data: Path | Non
     node_ids = _ids_of_machines(options, nodes, data) if has_names else list(map(int, nodes))
     names_cluster = has_names or not options.typed.isdisjoint(_CLUSTER_FLAGS)
     folder = data.absolute() if data else None if names_cluster else _default_folder(node_ids)
+    if folder is not None:
+        require_posix("a local node")
     if folder is not None and len(node_ids) == 1 and options.typed <= {"trace"}:
         node = next((node for node in local_nodes.nodes_in(folder) if node.node_id == node_ids[0]), None)
         if node is None or ((data or flags.log_format or not flags.detach) and not local_nodes.is_suspended(node)):

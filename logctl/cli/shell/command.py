@@ -40,6 +40,7 @@ from logctl.admin.plugins import needs_broker, service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
 from logctl.common.errors import UsageError
+from logctl.common.system.posix_only import require_posix
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -392,6 +393,7 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         from logctl.local.known_folders import ports_of
         from logctl.local.local_nodes import addresses_in
 
+        require_posix("--data")
         bootstrap = ",".join(addresses_in(Path(data).absolute()))
         if not bootstrap and common["broker_optional"]:
             bootstrap = ",".join(f"127.0.0.1:{port}" for port in ports_of(Path(data).absolute()))

@@ -18,6 +18,7 @@ from logctl.client.connection.cluster_identity import ExpectedCluster, OtherClus
 from logctl.client.connection.link import Address, Link, State
 from logctl.client.deadline import LOOK_AGAIN_S, Deadline, this_thread
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.system.posix_only import NO_CLUSTER_HINT
 from logctl.common.system.sockets import ready_sockets
 from logctl.common.trace import tracers
 from logctl.security.channel import Access, Secured
@@ -248,10 +249,7 @@ class Client:
         Raises Unreachable with every address and why it failed.
         """
         if not (addresses or self.bootstrap):
-            raise UsageError(
-                "no cluster was named, and no local node is running",
-                "start a node with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT",
-            )
+            raise UsageError("no cluster was named, and no local node is running", NO_CLUSTER_HINT)
         tried: list[Link] = []
         for address in addresses or self._entrances():
             link = self._link(address)

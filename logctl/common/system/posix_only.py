@@ -8,6 +8,9 @@ from typing import Final
 from logctl.common.errors import UsageError
 
 IS_POSIX: Final = sys.platform != "win32"
+NO_CLUSTER_HINT: Final = (
+    f"{'start a node with `logctl up`, or ' if IS_POSIX else ''}name a cluster with -b HOST:PORT or -C CONTEXT"
+)
 
 
 def require_posix(subject: str) -> None:
