@@ -31,7 +31,7 @@ Ask = Callable[[str], str]
 """Prompts a human with the text given and answers what was typed; raises UsageError where there is nobody to ask."""
 
 WAYS: Final = "env:NAME, file:PATH, keyring:SERVICE/USER or prompt:"
-_PROVIDED: Final = re.compile(r"\$\{(env|file|directory):(?:([^{}:]*):)?([^{}:]+)\}")
+_PROVIDED: Final = re.compile(r"\$\{(env|file|directory):(?:((?:[A-Za-z]:[\\/])?[^{}:]*):)?([^{}:]+)\}")
 
 
 def is_reference(text: str) -> bool:

@@ -13,8 +13,11 @@ from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from logctl.common.system.files import replace_file
 from logctl.common.system.fsync import fsync, fsync_folder, start_writeback
+from logctl.common.system.paths import to_url_path, verbatim_folder
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
+from logctl.tier.store_url import StoreUrl
 
 _PARTIAL: Final = re.compile(r"(.+?)(\.[0-9a-f]{16})?\.partial")
 """The file of an unfinished put. Each put has its own, because replicas may repair an object at the same time."""
@@ -25,8 +28,8 @@ _SYNC_BYTES: Final = 8 << 20
 
 class FolderStore:
     def __init__(self, root: Path) -> None:
-        self._root = root
-        self.url = root.as_uri()
+        self._root = verbatim_folder(root)
+        self.url = StoreUrl("file", "", to_url_path(str(root))).place
 
     def put(self, key: str, parts: Iterable[bytes], size_bytes: int) -> None:
         path, partial = self._root / key, self._root / f"{key}.{os.urandom(8).hex()}.partial"
@@ -37,7 +40,7 @@ class FolderStore:
             self._write(file, parts)
             with self._faults("written"):
                 file.close()
-                partial.replace(path)
+                replace_file(partial, path)
         except BaseException:
             for clean_up in (file.close, partial.unlink):
                 with suppress(OSError):

@@ -7,9 +7,11 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 from logctl.common.errors import UsageError
 from logctl.common.extras import require_packages
+from logctl.common.system.paths import from_url_path, to_url_path
 from logctl.tier.aiven_settings import plugin_store
 from logctl.tier.names import URL_SETTING
 from logctl.tier.store_url import StoreUrl, parse_url
@@ -47,7 +49,7 @@ def open_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
     if parsed.scheme == "file":
         from logctl.tier.folder_store import FolderStore
 
-        store = FolderStore(Path(parsed.path))
+        store = FolderStore(Path(from_url_path(parsed.path)).absolute())
     else:
         from logctl.tier.cloud_store import CloudStore
 
@@ -64,9 +66,10 @@ def url_of(text: str) -> str:
     if not text.strip():
         hint = "give the remote store as s3://BUCKET/PREFIX, or as the path of a folder"
         raise UsageError("the remote store's URL is empty", hint)
-    if ":" in text.partition("/")[0]:
+    if ":" in os.path.splitdrive(text)[1].partition("/")[0]:
         return parse_url(text.strip()).text
-    return parse_url(Path(os.path.abspath(os.path.expanduser(text))).as_uri()).text
+    path = to_url_path(os.path.abspath(os.path.expanduser(text)))
+    return parse_url(f"file://{quote(os.fsencode(path))}").text
 
 
 def _plugin_url(settings: Mapping[str, str]) -> str | None:

@@ -34,7 +34,7 @@ _VALUES: Final = {
     "sse": ("AES256|aws:kms|aws:kms:dsse", "AES256, aws:kms or aws:kms:dsse"),
     "sse_kms_key_id": (r"[\w:/-]+", "the id, alias or ARN of a KMS key"),
     "checksum": ("sha256|crc64nvme|none", "sha256, crc64nvme or none"),
-    "ca_file": ("/.+", "the absolute path of a PEM file"),
+    "ca_file": (r"(/|[A-Za-z]:[\\/]).+", "the absolute path of a PEM file"),
     "account": ("[a-z0-9]+", "the name of a storage account, in lower-case letters and digits"),
     "key_prefix": (r"(?!(.*/)?(\.\.?)?/)[\w.=:+@/-]+", "a relative path of letters, digits and . _ - = : + @"),
 }
@@ -54,7 +54,8 @@ class StoreUrl(NamedTuple):
     @property
     def place(self) -> str:
         """The URL without its parameters."""
-        return f"{self.scheme}://{self.bucket}{'/' if self.bucket and self.path else ''}{quote(self.path)}"
+        path = re.sub(r"^(/[A-Za-z])%3A", r"\1:", quote(self.path))  # the colon of a drive
+        return f"{self.scheme}://{self.bucket}{'/' if self.bucket and path else ''}{path}"
 
     @property
     def names_server(self) -> bool:

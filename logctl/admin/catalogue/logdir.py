@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+import posixpath
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
@@ -117,7 +117,7 @@ def move(
     from logctl.admin.topics.partitions import parse_places
 
     rate = None if throttle is None else parse_rate(throttle)
-    path = to and os.path.normpath(to)
+    path = to and posixpath.normpath(to)
     return for_topic_partitions(
         partitions,
         matching,

@@ -12,6 +12,7 @@ from typing import Any
 from logctl.admin.contexts import inventory_fields
 from logctl.common.errors import UsageError
 from logctl.common.files.yaml_text import YamlNode, compose
+from logctl.common.system.paths import is_anchored
 
 Fields = dict[str, Any]
 """Of one context: text, a dict of text for `properties` and `address_map`, and a dict of such dicts for `nodes`."""
@@ -117,7 +118,7 @@ class _Reader:
             raise self._wrong(node, f"{name}.{field} is empty", "give a value, or remove the field to connect directly")
         if not text and field == "rules":
             raise self._wrong(node, f"{name}.{field} is empty", "name the rules file, or remove the field")
-        if field == "backup_store" and not (text.startswith(("/", "~")) or "://" in text):
+        if field == "backup_store" and not (is_anchored(text) or "://" in text):
             raise self._wrong(node, f"{name}.{field} is no URL or absolute path", "name the store, or remove the field")
         if field == "proxy":  # here, so that no command shows a URL with a password
             from logctl.security.proxy_tunnel import parse_proxy_url

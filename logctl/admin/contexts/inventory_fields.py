@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from logctl.common.errors import UsageError
+from logctl.common.system.paths import is_anchored
 from logctl.security.secrets import looks_secret
 
 ENGINES: Final = ("logctl", "apache")
@@ -51,7 +52,7 @@ def _absolute(text: str) -> str:
 
 
 def _local_file(text: str) -> str:
-    return "" if text.startswith(("/", "~")) and text.isprintable() else "a path that begins with / or ~"
+    return "" if is_anchored(text) and text.isprintable() else "a path that begins with / or ~"
 
 
 def _listener(text: str) -> str:

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.contexts.property_names import ALIASES, KNOWN_ELSEWHERE, USED, is_known, is_secret, near
 from logctl.common.errors import UsageError
 from logctl.common.files.properties import read, trimmed
+from logctl.common.system.paths import is_anchored
 from logctl.security import secret_sources
 from logctl.security.secret_sources import Ask, expanded, is_reference, resolve
 from logctl.security.secrets import HIDDEN, Secret, looks_secret
@@ -174,7 +175,7 @@ def holds_secret(name: str, value: str) -> bool:
 def anchored(name: str, value: str) -> str:
     """The value with absolute paths, so that it means the same from every folder."""
     if name == "sasl.jaas.config":
-        return _FILE_IN_JAAS.sub(lambda found: secret_sources.anchored(found[0]), value)
+        return _FILE_IN_JAAS.sub(lambda found: secret_sources.anchored(found[0]).replace(os.sep, "/"), value)
     if name.endswith(_OF_FILES) and value and "${" not in value:
         return secret_sources.absolute(value)
     return secret_sources.anchored(value)
@@ -186,7 +187,7 @@ def relative_paths(given: Iterable[Given]) -> list[str]:
         f"{one.origin}: {one.name}={one.value} is relative to the working directory of each command; use an absolute "
         "path"
         for one in given
-        if one.name.endswith(_OF_FILES) and one.value and not one.value.startswith(("/", "~", "${"))
+        if one.name.endswith(_OF_FILES) and one.value and not (is_anchored(one.value) or one.value.startswith("${"))
     ]
 
 

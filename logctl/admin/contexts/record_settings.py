@@ -13,6 +13,7 @@ for fields, `record_view` refuses another schema file.
 
 from __future__ import annotations
 
+import os
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.properties import Given, from_file, from_flags
@@ -46,7 +47,7 @@ def record_settings(target: ClusterTarget, connection_settings: ConnectionSettin
 def _settings(given: list[Given]) -> RecordSettings:
     values = {ALIASES.get(one.name, one.name): one.value for one in given}
     file, key_file, folders = (expanded(values.get(name, ""), name) for name in _SCHEMA_FILES)
-    return RecordSettings(_words(given, _MASKS), file, key_file, tuple(filter(None, folders.split(":"))))
+    return RecordSettings(_words(given, _MASKS), file, key_file, tuple(filter(None, folders.split(os.pathsep))))
 
 
 def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:

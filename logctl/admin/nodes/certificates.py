@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Final, NamedTuple, TypedDict
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing
 from logctl.common.errors import UsageError
+from logctl.common.system.paths import is_file_name
 
 if TYPE_CHECKING:
     from logctl.security.authority import FoundCertificate
@@ -63,8 +65,8 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
     from logctl.security.authority import CERTIFICATE, CLIENTS, NODES, CertificateAuthority
 
     for request in wanted:
-        if "/" in request.name or request.name in ("", ".", "..", "ca"):
-            hint = "use a certificate name that contains no '/' and is not 'ca'"
+        if not is_file_name(request.name) or os.path.normcase(request.name) == "ca":
+            hint = "use a certificate name that is a valid file name, contains no '/' and is not 'ca'"
             raise UsageError(f"{request.name!r} cannot be used as the name of a certificate file", hint)
     is_new = not (folder / CERTIFICATE).exists()
     authority = CertificateAuthority.create(folder) if is_new else CertificateAuthority(folder)

@@ -47,7 +47,7 @@ def write_login(folder: Path, user: str, password: Secret) -> None:
     lines = (
         "security.protocol=SASL_SSL",
         "ssl.truststore.type=PEM",
-        f"ssl.truststore.location={path.with_name('ca.pem')}",
+        f"ssl.truststore.location={path.with_name('ca.pem').as_posix()}",
         "sasl.mechanism=SCRAM-SHA-512",
         f'sasl.jaas.config={SCRAM_MODULE} required username="{user}" password="{password.reveal()}";',
     )

@@ -3,6 +3,7 @@ path. A user's playbook of the same name comes before a ready-made one."""
 
 from __future__ import annotations
 
+import os
 from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -22,7 +23,7 @@ def open_playbook(name: str) -> Playbook:
     """The playbook of that name, or in the file of that path. Raises UsageError."""
     from logctl.admin.playbooks.reader import read_file
 
-    if "/" in name or name.endswith(ENDINGS):
+    if os.path.dirname(name) or name.endswith(ENDINGS):
         return read_file(Path(name))
     known = {one.name: one for one in files()}
     if name not in known:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.client.admin.storage import describe_tiered_storage
 from logctl.common.errors import UsageError
 from logctl.common.system import shell_words
+from logctl.common.system.paths import from_url_path
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret
 from logctl.tier import names
@@ -42,9 +43,9 @@ def open_named_store(url: str, settings: Mapping[str, str | Secret], option: str
                 f"{option}-config: {name} must say where to read the secret: a variable, file or keyring entry",
                 "write the secret's source as env:NAME, file:PATH or keyring:SERVICE/USER",
             )
-    if scheme == "file" and not os.path.isdir(path):
+    if scheme == "file" and not os.path.isdir(folder := from_url_path(path)):
         hint = f"mount the remote store's volume, or name its folder on this machine with {option}"
-        raise UsageError(f"the remote store {path} is not a folder on this machine", hint)
+        raise UsageError(f"the remote store {folder} is not a folder on this machine", hint)
     texts = {name: value.reveal() if isinstance(value, Secret) else value for name, value in settings.items()}
     return open_store(url, texts)
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 import typer
 
 from logctl.common.errors import UsageError
+from logctl.common.system.paths import split_after_path
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -111,7 +112,7 @@ def _proto_path(session: Session, folders: list[str] | None, files: list[str | N
 
     if "" in files:
         raise UsageError("the name of a schema file must not be empty")
-    if any(file and file.partition(":")[0].endswith(".proto") for file in files):
+    if any(file and split_after_path(file)[0].endswith(".proto") for file in files):
         return (*(folders or ()), *record_settings(session.target, session.connection_settings).proto_path)
     if folders:
         raise UsageError("--proto-path needs a .proto file in --schema-file or --key-schema-file")

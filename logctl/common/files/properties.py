@@ -6,7 +6,8 @@
     \\t \\n \\u00e9    escapes, in names and in values; any other escaped character stands for itself
 
 A file that has no byte order mark and is not UTF-8 is read as ISO 8859-1, which Java prescribes for this format. Java
-keeps blanks behind a value; Apache Kafka then trims every setting, and so does `read`.
+keeps blanks behind a value; Apache Kafka then trims every setting, and so does `read`. On Windows, a path
+that begins with a drive and a single backslash is taken as it stands.
 
 Why not the package `javaproperties`: importing it takes 45 ms (it brings urllib and an XML parser), half of what a
 whole command takes. The tests hold this module against java.util.Properties.
@@ -22,6 +23,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text
+from logctl.common.system.paths import is_unescaped_path
 
 _NAME_MAX: Final = 1000
 _BLANK: Final = " \t\f"
@@ -91,7 +93,7 @@ def _pair(line: str, number: int, source: str) -> Pair:
         raise UsageError(f"{where}: there is no property name before the separator (= or :)", hint)
     if len(name) > _NAME_MAX:
         raise UsageError(f"{where}: the property name has over {_NAME_MAX} characters", hint)
-    return Pair(name, _unescaped(rest, where), number)
+    return Pair(name, rest if is_unescaped_path(rest) else _unescaped(rest, where), number)
 
 
 def _end_of_name(line: str) -> int:

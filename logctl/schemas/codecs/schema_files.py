@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.text import decoded, read_bytes
+from logctl.common.system.paths import split_after_path
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
 from logctl.schemas.codecs.outlines import avro_outline, protobuf_outline, registered_outline
 from logctl.schemas.formats import AVRO, PROTOBUF, parse
@@ -47,7 +48,7 @@ def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
     """`proto_path`: the folders of imports. Raises UsageError for a file that is no schema."""
     from logctl.schemas.codecs.avro_codec import AvroCodec
 
-    path, _, message = location.partition(":")
+    path, message = split_after_path(location)
     data = read_bytes(path, "schema")
     try:
         if path.endswith(".proto") or not _AVRO_START.match(data):

@@ -21,6 +21,7 @@ from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, reason
+from logctl.common.system.paths import is_file_name
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource, check_subject, context_of
 from logctl.services.registry.admin.schema_files import EXTENSIONS
@@ -75,8 +76,8 @@ def folder_names(subjects: Iterable[str]) -> dict[str, str]:
 
 def _encoded(subject: str) -> str:
     name = quote(subject, safe="").replace("~", "%7E")
-    name = f"%{ord(name[0]):02X}{name[1:]}" if name[0] in ".-" else name
-    return f"{name[:-1]}%2E" if name.endswith(".") else name
+    name = f"{name[:-1]}%2E" if name.endswith(".") else name
+    return f"%{ord(name[0]):02X}{name[1:]}" if name[0] in ".-" or not is_file_name(name) else name
 
 
 # -- writing -----------------------------------------------------------------------------------------------------------
