@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import selectors
 import subprocess
 import sys
 import time
@@ -15,6 +14,8 @@ from logctl.admin.playbooks.remote_nodes import HostAnswer, RemoteWork
 from logctl.admin.remote.events import RemoteDone, RemoteOutput, StreamName
 from logctl.admin.remote.kept import KeptOutput, Lines
 from logctl.common.errors import UsageError
+from logctl.common.system.posix_only import require_posix
+from logctl.common.system.processes import located_command, readable_pipes
 
 THIS_MACHINE: Final = "localhost"
 _NOT_FOUND: Final = 127
@@ -31,13 +32,19 @@ def carried_out_here(work: RemoteWork) -> Iterator[RemoteOutput | HostAnswer]:
         raise UsageError(
             f"a playbook's `{work.verb}` steps work only on machines of the context's inventory, not on {THIS_MACHINE}"
         )
+    if work.sudo:
+        require_posix(f"`sudo` on {THIS_MACHINE}")
     command = [*(("sudo", "-n", "--") if work.sudo else ()), *work.arguments["command"]]
     # A logctl that was started by its path finds the programs that are installed beside it, itself among them.
     path = os.pathsep.join([os.environ.get("PATH", os.defpath), str(Path(sys.executable).parent)])
     pipe = subprocess.PIPE
     try:
         process = subprocess.Popen(
-            command, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env={**os.environ, "PATH": path}
+            located_command(command, path),
+            stdin=subprocess.DEVNULL,
+            stdout=pipe,
+            stderr=pipe,
+            env={**os.environ, "PATH": path},
         )
     except FileNotFoundError:
         yield HostAnswer(THIS_MACHINE, _NOT_FOUND, error=f"program {command[0]} was not found")
@@ -75,16 +82,14 @@ def _until_ended(
 
 def _output(process: subprocess.Popen[bytes], end_s: float) -> Iterator[tuple[StreamName, bytes]]:
     """Until both pipes are closed, or are silent after the command's end: a background process may keep them open."""
-    with selectors.DefaultSelector() as selector:
-        for stream in _STREAMS:
-            selector.register(getattr(process, stream), selectors.EVENT_READ, stream)
-        while selector.get_map() and (left_s := end_s - time.monotonic()) > 0:
-            has_ended = process.poll() is not None
-            ready = selector.select(min(_TURN_S, left_s))
-            if has_ended and not ready:
-                return
-            for key, _ in ready:
-                if data := os.read(key.fd, _PIECE):
-                    yield key.data, data
-                else:
-                    selector.unregister(key.fileobj)
+    streams = {getattr(process, stream).fileno(): stream for stream in _STREAMS}
+    while streams and (left_s := end_s - time.monotonic()) > 0:
+        has_ended = process.poll() is not None
+        ready = readable_pipes(streams, min(_TURN_S, left_s))
+        if has_ended and not ready:
+            return
+        for descriptor in ready:
+            if data := os.read(descriptor, _PIECE):
+                yield streams[descriptor], data
+            else:
+                del streams[descriptor]
