@@ -40,7 +40,7 @@ def free_port(wanted: int) -> int:
 
 def _first_ephemeral_port() -> int:
     try:
-        return int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+        return int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text(encoding="utf-8").split()[0])
     except OSError:
         return _IANA_FIRST_EPHEMERAL_PORT
 

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import stat
 from collections.abc import Callable
 from typing import Final
@@ -24,6 +23,7 @@ from logctl.common.extras import install_command
 from logctl.common.files.properties import parse_settings
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES, read_stream
 from logctl.common.files.text import decoded
+from logctl.common.system import shell_words
 from logctl.common.system.files import mode_for_others
 from logctl.security.secrets import Secret
 
@@ -131,7 +131,7 @@ def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> No
     if others_may_enter(status):
         raise UsageError(
             f"{purpose}: users other than the owner may read or write {path}",
-            f"run: chmod 600 {shlex.quote(str(path))}",
+            f"run: chmod 600 {shell_words.quote(str(path))}",
         )
 
 

@@ -25,7 +25,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -208,7 +207,7 @@ def _holds_secret(context: Context) -> bool:
 
 
 def _chmod(place: Path) -> str:
-    return f"run: chmod 600 {shlex.quote(str(place))}"
+    return f"run: chmod 600 {shell_words.quote(str(place))}"
 
 
 def update_contexts(change: Callable[[Contexts], Contexts]) -> tuple[Contexts, Contexts]:

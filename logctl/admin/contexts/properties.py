@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.property_names import ALIASES, KNOWN_ELSEWHERE, USED, is_known, is_secret, near
 from logctl.common.errors import UsageError
 from logctl.common.files.properties import read, trimmed
+from logctl.common.system import shell_words
 from logctl.common.system.paths import is_anchored
 from logctl.security import secret_sources
 from logctl.security.secret_sources import Ask, expanded, is_reference, resolve
@@ -134,7 +134,7 @@ def from_file(path: str) -> tuple[list[Given], list[str]]:
     given = [Given(name, value, f"{path}, line {line}", is_from_file=True) for name, value, line in pairs]
     warnings = unknown_names(given) if given else [f"{path} contains no properties"]
     if any(holds_secret(one.name, one.value) for one in given) and _is_open(path):
-        remedy = f"chmod 600 {shlex.quote(str(path))}"
+        remedy = f"chmod 600 {shell_words.quote(str(path))}"
         warnings.append(f"{path} holds a secret, and other users can read the file; run: {remedy}")
     return given, warnings
 

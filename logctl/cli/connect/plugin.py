@@ -117,7 +117,9 @@ def _name_stale_workers(home: Path) -> None:
     for service in all_services():
         with suppress(OSError):
             is_worker = service.kind == "connect" and service.is_running
-            if is_worker and Path((service_folder(service.name) / PLUGINS_FILE).read_text()).samefile(home):
+            if is_worker and Path((service_folder(service.name) / PLUGINS_FILE).read_text(encoding="utf-8")).samefile(
+                home
+            ):
                 start = "logctl up" if service.data else "logctl service connect run"
                 warn(
                     f"Connect worker {service.name} needs a restart for the plugin change: run `logctl service stop "

@@ -125,7 +125,7 @@ class ApacheNodes:
     def _start_lock(self) -> Iterator[None]:
         try:
             make_private_folder(self._lock.parent)
-            lock = open(self._lock, "w", opener=open_private)  # noqa: SIM115 - closed below
+            lock = open(self._lock, "w", opener=open_private, encoding="utf-8")  # noqa: SIM115 - closed below
         except OSError as error:
             raise OperationFailed(
                 f"cannot use the data folder {self.data}: {error.strerror}",

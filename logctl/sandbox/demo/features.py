@@ -74,11 +74,13 @@ class DemoCommands:
         """Start a service, and return when it is ready. Raises LogctlError."""
         name = command.split()[0]
         log = self._folder / f"{name}.out"
-        with open(log, "w") as output:
+        with open(log, "w", encoding="utf-8") as output:
             process = self._spawn(command, output)
         while (service := services.find_service(name)) is None or service.state != "running":
             if self.closed.wait(_POLL_S) or process.poll() is not None:
-                raise _failure(command, "" if self.closed.is_set() else log.read_text(errors="replace"))
+                raise _failure(
+                    command, "" if self.closed.is_set() else log.read_text(errors="replace", encoding="utf-8")
+                )
 
     def close(self) -> None:
         """Kill the processes: their data is about to be removed."""

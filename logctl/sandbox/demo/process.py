@@ -87,7 +87,8 @@ def main(folder: Path, past_s: int, ports: Sequence[int]) -> None:
 
 def _read_incidents(incidents: SimpleQueue[str | None], stopped: threading.Event) -> None:
     """None ends the queue."""
-    with open(sys.stdin.fileno(), closefd=False) as lines:  # a thread that waits in sys.stdin would block the exit
+    # A thread that waits in sys.stdin would block the exit.
+    with open(sys.stdin.fileno(), encoding="utf-8", closefd=False) as lines:
         for line in lines:
             incidents.put(line.strip())
     stopped.set()

@@ -122,7 +122,7 @@ class PublishingJournal(Journal):
         """Create the work's file, and return False if an earlier turn has left the file. Raises Unwritable."""
         try:
             make_private_folder(folder := self.unpublished(self._cluster.cluster_id))
-            with open(folder / plan_id, "x") as file:
+            with open(folder / plan_id, "x", encoding="utf-8") as file:
                 file.write(str(self.path.stat().st_size if self.path.exists() else 0))
         except FileExistsError:
             return False
@@ -146,7 +146,7 @@ class PublishingJournal(Journal):
             if is_over and turn.is_first_unpublished:
                 path.unlink()
             elif not turn.sent:
-                with open(path, "a") as file:
+                with open(path, "a", encoding="utf-8") as file:
                     file.write(_OPENED)
         turn.sent = len(turn.entries)
 
@@ -168,7 +168,7 @@ def publish_pending(cluster: Cluster) -> None:
     with suppress(OSError, LogctlError):
         for path in sorted(journal.unpublished(cluster.cluster_id).iterdir()):
             if not journal.is_running(path.name):
-                _publish_work(cluster, journal, path.name, path.read_text())
+                _publish_work(cluster, journal, path.name, path.read_text(encoding="utf-8"))
                 path.unlink()
 
 

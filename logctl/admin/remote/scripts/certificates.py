@@ -14,7 +14,7 @@ def fingerprint(der: bytes) -> str:
 
 def stored_fingerprint(keystore: str) -> str:
     try:
-        with open(keystore, errors="replace") as file:
+        with open(keystore, errors="replace", encoding="utf-8") as file:
             pem = re.search(r"(?s)-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", file.read())
         return fingerprint(ssl.PEM_cert_to_DER_cert(pem[0])) if pem else ""
     except (FileNotFoundError, ValueError):

@@ -34,7 +34,7 @@ def set_aside(directory: str) -> str:
 
 def main(node_id: str, cluster_id: str, settings: str, kept_settings: str, *directories: str) -> None:
     for directory in directories:
-        with open(directory + "/meta.properties") as file:
+        with open(directory + "/meta.properties", encoding="utf-8") as file:
             ids = dict(re.findall(r"(?m)^\s*(node|broker|cluster)\.id\s*=\s*(\S+)", file.read()))
         if (ids.get("node", ids.get("broker")), ids.get("cluster", cluster_id)) != (node_id, cluster_id):
             sys.exit(f"{directory} does not belong to node {node_id} of cluster {cluster_id}")
