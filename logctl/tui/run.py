@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.common.allocation import use_one_arena
 from logctl.common.collector import CycleCollector
+from logctl.common.system.signals import TERMINATION_SIGNALS, end_by_signal
 from logctl.tui.control.actions import Action, Dashboard
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, Reading
@@ -158,10 +159,9 @@ def _stopping(jobs: list[Job]) -> Iterator[None]:
         signal.signal(number, signal.SIG_IGN)
         for job in jobs:
             job.stop()
-        signal.signal(number, signal.SIG_DFL)
-        signal.raise_signal(number)
+        end_by_signal(number)
 
-    for number in (signal.SIGTERM, signal.SIGHUP):
+    for number in TERMINATION_SIGNALS:
         if signal.getsignal(number) is signal.SIG_DFL:
             signal.signal(number, terminate)
     try:

@@ -20,6 +20,7 @@ from logctl.cli.shell.signals import SIGNAL_CHECK_S
 from logctl.common.errors import UsageError
 from logctl.common.files.lines import Documents, Payloads
 from logctl.common.files.sizes import RECORD_MAX_BYTES, check_size
+from logctl.common.system.signals import TERMINATION_SIGNALS, end_by_signal
 from logctl.common.system.timed_input import TimedRead, timed_reader
 
 LINE_LIMIT_BYTES: Final = 64 << 20
@@ -32,7 +33,7 @@ class Interrupts:
     def __init__(self, termination: bool = False) -> None:
         self.pending = False
         self._may_raise = False
-        candidates = (signal.SIGTERM, signal.SIGHUP) if termination else ()
+        candidates = TERMINATION_SIGNALS if termination else ()
         self._terminating = [number for number in candidates if signal.getsignal(number) is signal.SIG_DFL]
         self._received: int | None = None
 
@@ -56,7 +57,7 @@ class Interrupts:
     def raise_termination(self) -> None:
         """After the context: end the process with the termination signal that was received, if any."""
         if self._received is not None:
-            signal.raise_signal(self._received)
+            end_by_signal(self._received)
 
     def _pressed(self, *_: object) -> None:
         again, self.pending = self.pending, True

@@ -13,6 +13,7 @@ from prompt_toolkit.history import History
 
 from logctl.cli.shell.output import warn
 from logctl.common.files.text import reason
+from logctl.common.system.files import mode_for_others, open_descriptor
 from logctl.common.system.folders import NoHome, state_home
 from logctl.common.system.private_folders import make_private_folder
 
@@ -74,9 +75,10 @@ def _line(statement: str) -> bytes:
 
 
 def _private(path: str, flags: int) -> int:
-    descriptor = os.open(path, flags | os.O_NOFOLLOW, 0o600)
+    descriptor = open_descriptor(path, flags, follow_links=False)
     try:
-        os.fchmod(descriptor, 0o600)
+        if mode_for_others(os.fstat(descriptor)):
+            os.chmod(descriptor, 0o600)
     except OSError:
         os.close(descriptor)
         raise

@@ -17,6 +17,7 @@ from typing import Final
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.system import shell_words
+from logctl.common.system.files import open_descriptor
 from logctl.tui.data.collect import Reading
 from logctl.tui.recordings.recording import GZIP, ReadingEncoder, header
 
@@ -99,7 +100,7 @@ class ReadingRecorder:
 
 def _create(path: Path) -> int:
     try:
-        return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
+        return open_descriptor(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
     except FileExistsError:
         raise UsageError(
             f"{path} already exists", "choose a new file name: a recording never overwrites a file"

@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.records.browse import BrowsedRecord
 from logctl.admin.records.text import as_json
 from logctl.common.errors import UsageError
+from logctl.common.system.files import open_descriptor
 
 COPIED_BYTES_MAX: Final = 1 << 20
 """Terminals take no more from a program for the clipboard."""
@@ -40,7 +41,7 @@ def export(
     partial = f"{place}.{os.getpid()}.part"
     count = 0
     try:
-        descriptor = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
+        descriptor = open_descriptor(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
         try:
             with open(descriptor, "wb") as file:
                 for one in records:
