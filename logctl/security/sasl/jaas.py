@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.system.paths import is_unescaped_path
 
 PLAIN_MODULE: Final = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM_MODULE: Final = "org.apache.kafka.common.security.scram.ScramLoginModule"
@@ -97,7 +98,7 @@ def _tokens(text: str, source: str, token: re.Pattern[str]) -> list[tuple[str, b
 
 
 def _unescaped(text: str) -> str:
-    return _ESCAPE.sub(lambda found: _escaped(found[1]), text)
+    return text if is_unescaped_path(text) else _ESCAPE.sub(lambda found: _escaped(found[1]), text)
 
 
 def _escaped(code: str) -> str:
