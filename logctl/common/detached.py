@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import selectors
 import signal
 import time
 from collections.abc import Iterator
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from logctl.common import errors
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.system.processes import readable_pipes
 
 if TYPE_CHECKING:
     import subprocess
@@ -96,10 +96,7 @@ class Detached:
 
     def _lines(self, deadline: float) -> list[bytes]:
         wait_s = min(max(0.0, deadline - time.monotonic()), 2_000_000)  # epoll waits for at most 2^31 ms
-        with selectors.DefaultSelector() as selector:  # select() refuses a descriptor above 1023
-            selector.register(self._pipe, selectors.EVENT_READ)
-            readable = selector.select(wait_s)
-        if not readable:
+        if not readable_pipes([self._pipe], wait_s):
             raise DeadlineExceeded(f"{self._subject} did not start before the timeout", self._late_hint)
         chunk = os.read(self._pipe, 65536)
         if not chunk:

@@ -77,7 +77,8 @@ def _until_ended(
         yield HostAnswer(THIS_MACHINE, 1, error=message, is_final=True)  # its children may still be running
         return
     done = RemoteDone(THIS_MACHINE, code, kept["stdout"].data(), kept["stderr"].data())
-    yield HostAnswer(THIS_MACHINE, code, done.text or done.error_text, stderr=done.error_text)
+    text, error_text = (printed.replace(os.linesep, "\n") for printed in (done.text, done.error_text))
+    yield HostAnswer(THIS_MACHINE, code, text or error_text, stderr=error_text)
 
 
 def _output(process: subprocess.Popen[bytes], end_s: float) -> Iterator[tuple[StreamName, bytes]]:
