@@ -2,7 +2,7 @@
 
     logctl.schema.location                  a schema file; FILE:MESSAGE for Protobuf
     logctl.key.schema.location              the same for keys, if these have another schema
-    logctl.proto.path                       the folders of Protobuf imports, separated by colons
+    logctl.proto.path                       the folders of Protobuf imports, separated as in PATH
     logctl.mask                             masking rules, separated by blanks
     logctl.format                           the topics whose keys or values are numbers (`records/topic_formats.py`)
     partitioner                             the hash that places the keys of written records

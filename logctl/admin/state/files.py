@@ -48,6 +48,7 @@ from logctl.admin.users import users
 from logctl.admin.wording import listed
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError
+from logctl.common.files.text import encoding_of
 from logctl.common.patterns import matches
 from logctl.security.acl import CLUSTER_NAME
 
@@ -242,13 +243,18 @@ def _in_subfolders(
     return unread
 
 
+def _readable_part(data: bytes) -> str:
+    mark, encoding = encoding_of(data)
+    return data[len(mark) :].decode(encoding, "replace")
+
+
 def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
     """Return what a file declares. With `deletes`, raises UsageError for an invalid file of Strimzi or topicctl."""
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
     except UsageError as error:
         with suppress(OSError):
-            if deletes and re.search(rb"(?m)^meta:|kind\W+KafkaTopic", Path(file).read_bytes()):
+            if deletes and re.search(r"(?m)^meta:|kind\W+KafkaTopic", _readable_part(Path(file).read_bytes())):
                 hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
                 raise UsageError(error.message, hint) from error
         return []

@@ -12,21 +12,27 @@ from logctl.common.files.text import encoding_of
 
 
 class Payloads:
-    """Lines whose bytes are the user's. Nothing but their ends is changed: a byte order mark stays in the first line,
-    as with kafka-console-producer, and `warn` is called about it."""
+    """Lines whose bytes are the user's. UTF-8's byte order mark stays in the first line, as with
+    kafka-console-producer. Text with the mark of UTF-16, as Windows PowerShell writes it, becomes UTF-8. `warn` is
+    called in both cases."""
 
     def __init__(self, source: str, warn: Callable[[str], None]) -> None:
         self._source = source
         self._warn = warn
         self._begun = False
         self._after_return = False
+        self._decoder: codecs.IncrementalDecoder | None = None
 
     def feed(self, piece: bytes) -> bytes:
-        """The next piece of the input with '\\n' at the end of each line. Raises UsageError for text in UTF-16, whose
-        bytes cannot be cut into lines."""
+        """The next piece of the input with '\\n' at the end of each line. Raises UsageError for invalid UTF-16."""
         if not self._begun:
             self._begun = True
             piece = self._first(piece)
+        if self._decoder is not None:
+            try:
+                piece = self._decoder.decode(piece).encode()
+            except UnicodeError:
+                raise UsageError(f"{self._source} is not valid UTF-16", "save the file as UTF-8") from None
         if self._after_return:
             piece = piece.removeprefix(b"\n")
         self._after_return = piece.endswith(b"\r")
@@ -37,31 +43,20 @@ class Payloads:
         if mark and encoding == "utf-8":
             self._warn(f"{self._source} begins with a byte order mark, which is sent as part of the first record")
         elif mark and b"\0" in piece:
-            raise UsageError(
-                f"{self._source} is text in {encoding[:6].upper()}, which logctl cannot split into one record per line",
-                "save the file as UTF-8, or send it as one record with --raw",
-            )
+            self._warn(f"{self._source} is text in {encoding[:6].upper()}; its lines are sent as UTF-8")
+            return self._begin_text(piece)
         return piece
+
+    def _begin_text(self, piece: bytes) -> bytes:
+        """Choose the decoder by the first piece, and return the piece without its byte order mark."""
+        mark, encoding = encoding_of(piece)
+        if encoding != "utf-8":
+            self._decoder = codecs.getincrementaldecoder(encoding)()
+        return piece[len(mark) :]
 
 
 class Documents(Payloads):
     """Lines that are understood as text, whatever Unicode encoding they come in: UTF-8 without a byte order mark."""
 
-    _decoder: codecs.IncrementalDecoder | None = None
-
-    def feed(self, piece: bytes) -> bytes:
-        return super().feed(piece if self._decoder is None else self._decoded(self._decoder, piece))
-
     def _first(self, piece: bytes) -> bytes:
-        mark, encoding = encoding_of(piece)
-        piece = piece[len(mark) :]
-        if encoding == "utf-8":
-            return piece
-        self._decoder = codecs.getincrementaldecoder(encoding)()
-        return self._decoded(self._decoder, piece)
-
-    def _decoded(self, decoder: codecs.IncrementalDecoder, piece: bytes) -> bytes:
-        try:
-            return decoder.decode(piece).encode()
-        except UnicodeError:
-            raise UsageError(f"{self._source} is not valid UTF-16", "save the file as UTF-8") from None
+        return self._begin_text(piece)

@@ -93,5 +93,6 @@ def _undecodable(source: str, body: bytes, encoding: str, error: UnicodeDecodeEr
     line = body.count(b"\n", 0, error.start) + 1
     return UsageError(
         f"{source}, line {line}: the byte 0x{body[error.start]:02x} is not valid UTF-8",
-        "save the file as UTF-8; to convert an older Windows file: iconv -f WINDOWS-1252 -t UTF-8 FILE",
+        "save the file as UTF-8: in PowerShell with Set-Content -Encoding utf8, or convert an older Windows file with "
+        "iconv -f WINDOWS-1252 -t UTF-8 FILE",
     )

@@ -7,14 +7,14 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.files.text import decoded, read_bytes
+from logctl.common.files.text import decoded, encoding_of, read_bytes
 from logctl.common.system.paths import split_after_path
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
 from logctl.schemas.codecs.outlines import avro_outline, protobuf_outline, registered_outline
 from logctl.schemas.formats import AVRO, PROTOBUF, parse
 from logctl.schemas.schema import require_library
 
-_AVRO_START = re.compile(rb'(?:\xef\xbb\xbf)?\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)\s*+)*+[{\["]')
+_AVRO_START = re.compile(rb'\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)\s*+)*+[{\["]')
 """JSON, perhaps after a byte order mark and comments."""
 
 
@@ -50,6 +50,8 @@ def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
 
     path, message = split_after_path(location)
     data = read_bytes(path, "schema")
+    if encoding_of(data)[0]:  # a descriptor set has no byte order mark
+        data = decoded(data, path).encode()
     try:
         if path.endswith(".proto") or not _AVRO_START.match(data):
             return _protobuf(path, data, message, proto_path)

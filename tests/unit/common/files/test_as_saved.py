@@ -16,6 +16,7 @@ from logctl.admin.topics.elections import read_places
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text
 from logctl.engine.config.config_file import read_config
+from logctl.schemas.codecs.schema_files import codecs_of_file
 
 SAVED: dict[str, Callable[[str], bytes]] = {
     "as it is": str.encode,
@@ -136,3 +137,9 @@ def test_what_cannot_be_seen_in_a_file_is_named(text: str, complaint: str, tmp_p
     (tmp_path / "s.yaml").write_text(text)
     with pytest.raises(UsageError, match=complaint):
         load_state([str(tmp_path / "s.yaml")])
+
+
+@pytest.mark.parametrize("saved", ["notepad", "PowerShell"])
+def test_an_avro_schema_is_not_taken_for_a_descriptor_set(tmp_path, saved):
+    (path := tmp_path / "name.avsc").write_bytes(SAVED[saved]('{"type": "string"}\n'))
+    assert codecs_of_file(str(path)).schema.text == '"string"'

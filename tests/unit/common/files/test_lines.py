@@ -29,9 +29,10 @@ def test_a_byte_order_mark_is_part_of_a_payload_and_warned_about() -> None:
     assert warnings == ["a.txt begins with a byte order mark, which is sent as part of the first record"]
 
 
-def test_payloads_in_utf_16_are_refused_but_bytes_that_look_like_its_mark_are_not() -> None:
-    with pytest.raises(UsageError, match=r"a\.txt is text in UTF-16"):
-        fed(Payloads("a.txt", unheard), "a\n".encode("utf-16"))
+def test_payloads_in_utf_16_become_utf_8_but_bytes_that_look_like_its_mark_stay() -> None:
+    warnings = []
+    assert fed(Payloads("a.txt", warnings.append), "größe\r\nb\r\n".encode("utf-16"), 7) == "größe\nb\n".encode()
+    assert warnings == ["a.txt is text in UTF-16; its lines are sent as UTF-8"]
     assert fed(Payloads("a.txt", unheard), b"\xff\xfeabc\n") == b"\xff\xfeabc\n"
 
 
