@@ -141,6 +141,8 @@ def test_a_command_names_the_cluster_also_where_the_flags_did_not(target, contex
         ("to lift it: logctl group peek -- -g", "to lift it: logctl group peek -b h:1 -- -g"),
         ("logctl node start 2", "logctl node start 2 -b h:1"),
         ("remove: logctl acl revoke 'a;b'; logctl x y", "remove: logctl acl revoke 'a;b' -b h:1; logctl x y -b h:1"),
+        ("end: logctl a b && logctl x y", "end: logctl a b -b h:1 && logctl x y -b h:1"),
+        ("end: logctl a b; if ($?) { logctl x y; }", "end: logctl a b -b h:1; if ($?) { logctl x y -b h:1; }"),
         ("logctl node start 2 -C a", None),
         ("run `logctl mirror failover old --to new`", None),
         ("read `logctl node logs 2`; logctl has no more", None),

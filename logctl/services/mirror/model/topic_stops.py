@@ -125,7 +125,8 @@ def last_copy_advice(topic: str, target_topic: str, *, is_name_free: bool = True
     options = f"--store FOLDER --topic {target_topic} --no-schemas"
     return (
         f"topic {target_topic} on the target cluster may be the last copy of the deleted records; bring them back with "
-        f"`logctl backup create -C TARGET {options} && logctl backup restore -C SOURCE {options} --as {name}`; "
+        f"`logctl backup create -C TARGET {options}` and then "
+        f"`logctl backup restore -C SOURCE {options} --as {name}`; "
         f"if topic {topic} on the source cluster has the restored records, delete the copy before you resume, or the "
         "mirror appends them a second time"
     )
