@@ -91,7 +91,7 @@ _OWN_WORDS: Final = {
         "state": "Export a cluster's definitions to files, and apply such files.",
         "audit": "List, resume or undo changes, and share them with a team.",
         "context": "Name clusters, and switch between them.",
-        "completion": "Print a completion script for bash, zsh or fish.",
+        "completion": "Print a completion script for your shell.",
         "apache": "Run Apache Kafka's kafka-*.sh scripts without a JVM.",
     },
 }

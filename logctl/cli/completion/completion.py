@@ -47,15 +47,33 @@ _FISH: Final = r"""function __logctl_complete
 end
 complete -c logctl -a '(__logctl_complete)'
 """
+_POWERSHELL: Final = r"""Register-ArgumentCompleter -Native -CommandName logctl, logctl.exe -ScriptBlock {
+    param($typed, $command, $cursor)
+    $words = @($command.CommandElements | Select-Object -Skip 1 | Where-Object { $_.Extent.StartOffset -lt $cursor } |
+        ForEach-Object { if ($_.Value -is [string]) { $_.Value } else { $_.Extent.Text } })
+    # In this mode, every version passes "" as an empty argument.
+    $PSNativeCommandArgumentPassing = 'Legacy'
+    if (-not $typed) { $words += '""' }
+    logctl __complete @words 2>$null | ForEach-Object {
+        $name, $about = $_ -split "`t", 2
+        $word = $name
+        if ($name -match '[^\w=:./-]') {
+            $word = "'" + [Management.Automation.Language.CodeGeneration]::EscapeSingleQuotedStringContent($name) + "'"
+        }
+        [Management.Automation.CompletionResult]::new($word, $name, 'ParameterValue', "$about ")
+    }
+}
+"""
 
 
 class Shell(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
     BASH = "bash"
     ZSH = "zsh"
     FISH = "fish"
+    POWERSHELL = "powershell"
 
 
-SCRIPTS: Final = {Shell.BASH: _BASH, Shell.ZSH: _ZSH, Shell.FISH: _FISH}
+SCRIPTS: Final = {Shell.BASH: _BASH, Shell.ZSH: _ZSH, Shell.FISH: _FISH, Shell.POWERSHELL: _POWERSHELL}
 
 
 def register(app: typer.Typer) -> None:
@@ -65,16 +83,17 @@ def register(app: typer.Typer) -> None:
 
 def completion_command(
     shell: Annotated[
-        Shell, typer.Argument(metavar="bash|zsh|fish", help="The shell to print the completion script for.")
+        Shell, typer.Argument(metavar="bash|zsh|fish|powershell", help="The shell to print the completion script for.")
     ],
 ) -> None:
     """Print a shell completion script for commands, options and the names of topics, groups, brokers and settings.
 
     \b
-    Examples, three permanent installations and one for the current shell:
+    Examples, three permanent installations and two for the current shell:
       logctl completion bash > ~/.local/share/bash-completion/completions/logctl
       logctl completion zsh > "${fpath[1]}/_logctl"
       logctl completion fish > ~/.config/fish/completions/logctl.fish
       source <(logctl completion bash)
+      logctl completion powershell | Out-String | Invoke-Expression
     """
     output.write(SCRIPTS[shell])
