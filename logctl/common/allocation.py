@@ -11,7 +11,7 @@ _M_ARENA_MAX: Final = -8
 
 def use_one_arena() -> None:
     """Keep glibc from holding freed memory in an arena of each thread. Call this before the threads start."""
-    with suppress(ImportError, OSError, AttributeError):  # another C library
+    with suppress(ImportError, OSError, AttributeError, TypeError):  # another C library, or Windows
         import ctypes
 
         mallopt = ctypes.CDLL(None).mallopt
