@@ -158,7 +158,7 @@ class SchemaFlags(NamedTuple):
             raise UsageError(f"{prefix}schema-id cannot be combined with {prefix}subject or {prefix}schema-version")
         if self.file is not None and (self.subject is not None or self.version is not None):
             raise UsageError(f"{prefix}schema-file cannot be combined with {prefix}subject or {prefix}schema-version")
-        if self.message is not None and ":" in (self.file or ""):
+        if self.message is not None and split_after_path(self.file or "")[1]:
             raise UsageError(f"{prefix}message cannot be combined with a message name in {prefix}schema-file")
         for name, number, least in (("schema-version", self.version, 1), ("schema-id", self.id, 0)):
             if number is not None and not least <= number <= _NUMBER_MAX:
