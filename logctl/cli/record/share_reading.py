@@ -132,10 +132,15 @@ class ShareReading:
         )
         self._partitions = consumer.check(session.deadline)
         notes = self._start_notes()
-        if self._output.is_unconfirmed:
+        if kind := self._output.destination.unconfirmed_kind:
             notes.append(
-                f"stdout is a socket that does not report what was read: records count as "
+                f"stdout is a {kind} that does not report what was read: records count as "
                 f"{_OUTCOME_WORDS[self._outcome]} once they are written, even if the reader never gets them"
+            )
+        if self._output.destination.may_be_powershell and self._options.at_most is None:
+            notes.append(
+                f"in a pipeline of PowerShell, which reads ahead, records count as {_OUTCOME_WORDS[self._outcome]} "
+                "before the next command gets them; limit their number with -n"
             )
         self._output.add(head)
         with self.interrupts:
