@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.system.sockets import bind_unused
 
 _LISTEN: Final = "0A"
 _RESERVE_TIMEOUT_S: Final = 1.0
@@ -25,9 +26,8 @@ def free_port(wanted: int) -> int:
     """
     for port in (wanted, 0):
         with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
-                probe.bind(("127.0.0.1", port))
+                bind_unused(probe, "127.0.0.1", port)
             except OSError:
                 continue
             if port == 0 or port >= _first_ephemeral_port():
@@ -75,9 +75,8 @@ def refuse_taken(
 ) -> None:
     """Raises UsageError when something else listens at that port; 0 is always free."""
     with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            probe.bind((host, port))
+            bind_unused(probe, host, port)
         except OSError as taken:
             owner = port_owner(port)
             used_by = f"; it is used by {owner}" if owner else ""

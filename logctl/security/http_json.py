@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.system.certificates import default_client_context
 from logctl.common.system.sockets import is_readable
 from logctl.common.trace import trace_event
 from logctl.security.route import DIRECT, Route
@@ -222,6 +223,7 @@ class HttpConnection:
         proxy_url = None if is_direct else urllib.request.getproxies().get(parts.scheme)
         proxy = urlsplit(proxy_url if "://" in proxy_url else f"http://{proxy_url}") if proxy_url else None
         peer = (host, port) if proxy is None else (proxy.hostname or "", proxy.port or 80)
+        tls = (tls or default_client_context()) if is_tls else None
         self.http = (
             HTTPSConnection(*peer, timeout=timeout_s, context=tls) if is_tls else HTTPConnection(*peer, timeout_s)
         )
@@ -238,9 +240,8 @@ class HttpConnection:
         try:
             if is_routed:
                 self.http.sock = route.connect(host, port, timeout_s)
-                if is_tls:
-                    context = tls or ssl.create_default_context()
-                    self.http.sock = context.wrap_socket(self.http.sock, server_hostname=host)
+                if tls is not None:
+                    self.http.sock = tls.wrap_socket(self.http.sock, server_hostname=host)
             else:
                 self.http.connect()
         except BaseException:

@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.files.text import decoded, encoding_of
+from logctl.common.system.certificates import trust_system_authorities
 from logctl.common.system.private_folders import open_private
 from logctl.security import cipher_suites, jks
 from logctl.security.secrets import Secret
@@ -149,7 +150,7 @@ def _limit_versions(context: ssl.SSLContext, names: tuple[str, ...]) -> None:
 
 def _trust(context: ssl.SSLContext, store: Store | None) -> None:
     if store is None:
-        context.load_default_certs()
+        trust_system_authorities(context)
         return
     if store.path is not None and os.path.isdir(store.path):
         context.load_verify_locations(capath=store.path)

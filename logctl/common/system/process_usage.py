@@ -10,6 +10,10 @@ from pathlib import Path
 def max_open_files() -> int | None:
     if sys.platform == "win32":
         return None
+    if sys.platform == "darwin":  # accepts any RLIMIT_NOFILE, but enforces at most kern.maxfilesperproc
+        import ctypes
+
+        return int(ctypes.CDLL(None).getdtablesize())
     import resource
 
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]

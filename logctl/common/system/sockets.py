@@ -28,6 +28,7 @@ _WINSOCK_TEXTS: Final = {
 }
 """The texts of Linux. Those of Windows are long sentences in the user's language."""
 _FIRST_WINSOCK_CODE: Final = 10000
+_LOOPBACK_TIMEOUT_S: Final = 1.0
 
 
 def addresses_of(host: str, port: int) -> list[tuple[socket.AddressFamily, tuple[object, ...]]]:
@@ -36,6 +37,20 @@ def addresses_of(host: str, port: int) -> list[tuple[socket.AddressFamily, tuple
     if sys.platform == "win32" and host.lower() == "localhost":  # ::1 comes first, and takes two seconds to refuse
         found = sorted(found, key=lambda entry: entry[0] != socket.AF_INET)
     return [(family, address) for family, _, _, _, address in found]
+
+
+def bind_unused(probe: socket.socket, host: str, port: int) -> None:
+    """Bind the socket as a listener would. Raises OSError if another program listens there.
+
+    macOS lets a socket on loopback bind beside a listener on all interfaces, such as a port of Docker, and the new
+    socket would take that listener's clients."""
+    if sys.platform == "darwin" and port and host in ("127.0.0.1", "::1", "localhost"):
+        with socket.socket(probe.family) as client:
+            client.settimeout(_LOOPBACK_TIMEOUT_S)
+            if client.connect_ex((host, port)) == 0:
+                raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
+    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    probe.bind((host, port))
 
 
 def send_parts(connection: socket.socket, parts: Sequence[memoryview]) -> int:

@@ -12,8 +12,9 @@ thread. Each use of descriptors ends at a number of its own. From the lowest num
 
 from __future__ import annotations
 
-import resource
 from typing import Final, NamedTuple
+
+from logctl.common.system.process_usage import max_open_files
 
 USUAL_LIMIT: Final = 1024
 
@@ -25,8 +26,7 @@ class DescriptorBudget(NamedTuple):
 
     @classmethod
     def of_process(cls) -> DescriptorBudget:
-        limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-        return cls(limit if limit > 0 else USUAL_LIMIT)
+        return cls(max_open_files() or USUAL_LIMIT)
 
     @property
     def reserve(self) -> int:
