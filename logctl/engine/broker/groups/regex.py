@@ -45,7 +45,10 @@ def matching(text: str, names: Collection[str], clock: Callable[[], int]) -> fro
 
 def _compile(text: str, *, as_latin1: bool) -> Any:
     """Return RE2's program. In Latin-1, `\\pL` takes a few instructions in place of 1,200. Raises InvalidPattern."""
-    import re2
+    try:
+        import re2
+    except ModuleNotFoundError:  # left out where it has no wheel
+        raise InvalidPattern("this broker lacks the Python package google-re2, which matches patterns") from None
 
     if len(text) > _MAX_LENGTH or sum(map(text.count, _EXPANDED)) > _MAX_EXPANDED:
         raise InvalidPattern("the pattern is too large")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from itertools import count
 
 import pytest
@@ -60,6 +61,12 @@ def test_what_is_no_pattern_is_refused_in_a_sentence(pattern, capfd):
     with pytest.raises(InvalidPattern, match=r"\w+ "):
         matches(pattern, "a")
     assert not capfd.readouterr().err
+
+
+def test_a_broker_without_re2_names_the_package(monkeypatch):
+    monkeypatch.setitem(sys.modules, "re2", None)
+    with pytest.raises(InvalidPattern, match="google-re2"):
+        matches("a", "a")
 
 
 def test_no_pattern_makes_the_coordinator_slow():
