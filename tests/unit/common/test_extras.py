@@ -34,3 +34,24 @@ def test_pipx_gets_a_release_that_logctl_supports(monkeypatch: pytest.MonkeyPatc
         ("sqlglot", "<"),
         "nanoarrow",
     )
+
+
+@pytest.mark.parametrize(
+    ("source", "options", "expected"),
+    [
+        ('directory = "/"', "", "/"),
+        ('git = "https://example.org/logctl?rev=fix%2Fone"', "", "git+https://example.org/logctl@fix/one"),
+        ('directory = "/no/longer/there"', "", None),
+        ('directory = "/"', 'excludes = ["duckdb"]', None),
+        ('specifier = ">0"', "", None),
+    ],
+)
+def test_a_tool_of_uv_keeps_its_source_and_its_other_packages(monkeypatch, tmp_path, source, options, expected):
+    requirements = f'{{ name = "logctl", extras = ["aws"], {source} }}, {{ name = "sqlglot", specifier = "<31" }}'
+    (tmp_path / "uv-receipt.toml").write_text(f'[tool]\nrequirements = [{requirements}]\npython = "3.14"\n{options}')
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
+    if expected is None:
+        assert "pip" in words("keyring")
+    else:
+        line = f"uv tool install --python 3.14 'logctl[aws] @ {expected}' --with 'sqlglot<31' --with keyring"
+        assert words("keyring") == shlex.split(line)
