@@ -42,6 +42,26 @@ jobs:
           init-shell: none
       - run: .ci/run ${{ matrix.stage }}
 
+  other-systems:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.14"
+      - name: Install without a compiler
+        run: python -m pip install -q --only-binary=":all:" ".[all]" pytest pytest-timeout
+      - run: logctl --version
+      - run: python -m pytest -o addopts= --noconftest tests/integration/portable
+
   newest-python:
     uses: ./.github/workflows/newest.yml
     with:
