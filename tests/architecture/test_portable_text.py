@@ -21,7 +21,7 @@ def uses_locale(path, call):
         case ((ast.Name("open") | ast.Attribute(attr="fdopen")), [_, *mode]):
             return not mode or "b" not in ast.unparse(mode[0])
         case (ast.Attribute(attr="open"), [ast.Constant(str(mode))]):
-            return set(mode) <= set("rwxat+")
+            return set(mode) <= set("rwxat+") and ast.unparse(call.func.value) != "tarfile"
         case (ast.Attribute(value=ast.Name("subprocess")), _):
             return "text" in keywords and not path.startswith(POSIX_ONLY)
     return False

@@ -16,6 +16,7 @@ from logctl.cli.shell.output import Format
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES, VALUES_MAX, read_file, read_stream
+from logctl.common.system import timed_input
 
 
 def test_a_file_at_the_limit_is_read_and_an_endless_device_is_not(tmp_path: Path) -> None:
@@ -33,7 +34,7 @@ def test_a_limit_below_a_mebibyte_is_named_in_kibibytes() -> None:
 @pytest.mark.parametrize(("content", "number"), [(b"a\n123456789\nb\n", 2), (b"12345678\n\n123456789", 3)])
 def test_a_record_line_above_the_limit_is_named(tmp_path: Path, monkeypatch, content: bytes, number: int) -> None:
     monkeypatch.setattr(record_input, "LINE_LIMIT_BYTES", 8)
-    monkeypatch.setattr(record_input, "_CHUNK_BYTES", 4)
+    monkeypatch.setattr(timed_input, "_CHUNK_BYTES", 4)
     (file := tmp_path / "records").write_bytes(content)
     with record_input.opened(str(file)) as descriptor, pytest.raises(UsageError, match=f"line {number} of records "):
         list(record_input.lines(descriptor, record_input.Interrupts(), name="records"))
