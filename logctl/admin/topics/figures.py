@@ -117,7 +117,7 @@ def _total(offsets: Sequence[int | None], partitions: int) -> int | None:
 def _rate(before: _Sample | None, now_s: float, end: int | None) -> float | None:
     """Return the records written per second since the last sample; None if unknown, as for a topic that was created
     again."""
-    if before is None or before.end is None or end is None or end < before.end:
+    if before is None or before.end is None or end is None or end < before.end or now_s <= before.read_s:
         return None
     return round((end - before.end) / (now_s - before.read_s), 2)
 

@@ -49,12 +49,12 @@ def run(given: GivenOptions) -> int:
 
         idle_s = (given.number("timeout") or 10_000) / 1000
         options = ConsumeOptions(stop=None, at_most=given.number("num-records"), idle_s=idle_s)
-        begun_s, began = time.monotonic(), datetime.now()
+        begun_s, began = time.perf_counter(), datetime.now()
         consumer = Consumer(session.cluster, [given.text("topic") or ""], options)
         consumer.open(session.deadline)
-        opened_ms = (time.monotonic() - begun_s) * 1000
-        read = consume_load(consumer, None, time.monotonic, lambda: False, lambda result: None)
-        whole_s, ended = time.monotonic() - begun_s, datetime.now()
+        opened_ms = (time.perf_counter() - begun_s) * 1000
+        read = consume_load(consumer, None, time.perf_counter, lambda: False, lambda result: None)
+        whole_s, ended = time.perf_counter() - begun_s, datetime.now()
     if "hide-header" not in given:
         print(_TITLES)
     size, fetch_s = read.size_bytes / _MB, max(1e-3, read.elapsed_s)

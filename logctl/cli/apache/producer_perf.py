@@ -112,14 +112,14 @@ def _measure(
         return producer
 
     if wanted is None:
-        return produce_load(plain, load, time.monotonic, lambda: False, show)
+        return produce_load(plain, load, time.perf_counter, lambda: False, show)
     producer = TransactionalProducer(session.cluster, wanted.transactional_id, options, now_ms, wanted.timeout_ms)
     producer.init(session.deadline)
     with producer.aborting():
         return produce_load(
             lambda done: producer.topic(topic, session.deadline, on_done=done),
             load,
-            time.monotonic,
+            time.perf_counter,
             lambda: False,
             show,
             TransactionCycle(producer, wanted.duration_ms / 1000),

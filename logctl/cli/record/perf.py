@@ -249,7 +249,7 @@ class _Run(NamedTuple):
 
         progress = output.Progress()
         show_line = _teller(progress, "written")
-        measured = produce_load(make, self.load, time.monotonic, lambda: self.interrupts.pending, show_line)
+        measured = produce_load(make, self.load, time.perf_counter, lambda: self.interrupts.pending, show_line)
         progress.clear()
         return _phase("produce", self.topic, measured)
 
@@ -264,7 +264,7 @@ class _Run(NamedTuple):
         progress = output.Progress()
         show_line = _teller(progress, "read")
         limit_s = self.load.duration_s
-        measured = consume_load(consumer, limit_s, time.monotonic, lambda: self.interrupts.pending, show_line)
+        measured = consume_load(consumer, limit_s, time.perf_counter, lambda: self.interrupts.pending, show_line)
         progress.clear()
         return _phase("consume", self.topic, measured)
 
