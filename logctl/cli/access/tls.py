@@ -85,8 +85,9 @@ def init_command(
         warn(warning)
     if not made:
         note(f"all certificates already exist in {place}; add --replace to renew them")
+    slashed = place.as_posix()
     note(
-        f"configure each node with ssl.keystore.location={place}/NAME.pem, ssl.truststore.location={place}/ca.pem; "
+        f"configure each node with ssl.keystore.location={slashed}/NAME.pem, ssl.truststore.location={slashed}/ca.pem; "
         "NAME is the first host name or address in the node's certificate"
     )
 

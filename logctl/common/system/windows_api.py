@@ -14,6 +14,7 @@ assert sys.platform == "win32"
 _LOCKFILE_FAIL_IMMEDIATELY: Final = 1
 _LOCKFILE_EXCLUSIVE_LOCK: Final = 2
 _ERROR_LOCK_VIOLATION: Final = 33
+_FILE_SHARE_ALL: Final = 7
 _CREATE_NEW: Final = 1
 _FILE_ATTRIBUTE_NORMAL: Final = 0x80
 _INVALID_HANDLE: Final = wintypes.HANDLE(-1)
@@ -47,7 +48,8 @@ def try_lock_byte(descriptor: int, position: int, *, shared: bool) -> bool:
 
 def create_private_file(path: str) -> None:
     """Create an empty file that other users cannot open. Raises FileExistsError and OSError."""
-    handle = _kernel32.CreateFileW(path, 0, 0, ctypes.byref(_private()), _CREATE_NEW, _FILE_ATTRIBUTE_NORMAL, None)
+    security = ctypes.byref(_private())
+    handle = _kernel32.CreateFileW(path, 0, _FILE_SHARE_ALL, security, _CREATE_NEW, _FILE_ATTRIBUTE_NORMAL, None)
     if handle == _INVALID_HANDLE.value:
         raise _last_error(path)
     _kernel32.CloseHandle(wintypes.HANDLE(handle))

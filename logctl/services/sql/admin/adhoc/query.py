@@ -22,6 +22,7 @@ from logctl.admin.contexts.session import Session
 from logctl.client.consuming.read_errors import OffsetsGone
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed, UsageError
 from logctl.common.system.files import replace_file
+from logctl.common.system.fsync import fsync
 from logctl.services.sql.admin.adhoc.declared_names import DeclaredNames
 from logctl.services.sql.admin.adhoc.pull_attempts import ROW_FAILURES, PullAttempts, with_common_conditions
 from logctl.services.sql.admin.adhoc.reads import AdhocReads
@@ -341,7 +342,7 @@ def _write_parquet(reads: AdhocReads, database: duckdb.DuckDBPyConnection, parti
     [(rows,)] = database.execute(f"SELECT count(*) FROM {_RESULT}").fetchall()
     try:
         with partial_file.open("r+b") as written:  # Windows flushes only a writable file
-            os.fsync(written.fileno())
+            fsync(written.fileno())
         replace_file(partial_file, target)
     except OSError as error:
         raise OperationFailed(f"the Parquet file {target} cannot be written: {error.strerror}") from None
