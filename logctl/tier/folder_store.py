@@ -13,7 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl.common.system.files import replace_file
+from logctl.common.system.files import open_descriptor, replace_file
 from logctl.common.system.fsync import fsync, fsync_folder, start_writeback
 from logctl.common.system.paths import to_url_path, verbatim_folder
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
@@ -135,7 +135,7 @@ def _create(path: Path, folders: Sequence[Path], mode: int) -> BinaryIO:
             for folder in folders:
                 with suppress(FileExistsError):
                     folder.mkdir(mode)
-            return open(path, "wb", opener=lambda name, flags: os.open(name, flags, mode & 0o660))
+            return open(path, "wb", opener=lambda name, flags: open_descriptor(name, flags, mode & 0o660))
         except FileNotFoundError:
             if not (attempts := attempts - 1):
                 raise
