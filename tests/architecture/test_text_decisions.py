@@ -18,6 +18,8 @@ FOREIGN_TEXT = {
     "admin/expressions/expressions.py:_syntax": "the CEL library",
     "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
     "admin/contexts/ssh/connection.py:_unreachable": "paramiko",
+    "admin/contexts/ssh/openssh_login.py:connect": "ssh",
+    "admin/contexts/ssh/openssh_login.py:_failure": "ssh",
     "security/proxy_tunnel.py:connect": "python-socks",
     "security/sasl/exchange.py:_refused": "Amazon MSK",
     "cli/misuse.py:corrected": "Click",

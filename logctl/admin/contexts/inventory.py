@@ -23,10 +23,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.contexts.contexts import Context, load, path
 from logctl.admin.contexts.inventory_fields import FLAGS, JUMP, ROLES
-from logctl.admin.contexts.ssh_config import SshOptions, ssh_host
+from logctl.admin.contexts.ssh_config import SSH_PORT, SshDestination, SshOptions, ssh_host
 from logctl.common.errors import UsageError
 
-SSH_PORT: Final = 22
 UNITS: Final = {"logctl": "logctl.service", "apache": "kafka.service"}
 
 
@@ -59,6 +58,8 @@ class RemoteHost(NamedTuple):
     settings: Mapping[str, str] = MappingProxyType({})
     ssh: SshOptions = SshOptions()
     known_hosts_files: tuple[str, ...] = ()
+    destination: SshDestination = SshDestination("")
+    """The machine as it was named, before the SSH configuration was applied."""
 
     @property
     def login_name(self) -> str:
@@ -85,12 +86,13 @@ def _merged(defaults: Mapping[str, Any], fields: Mapping[str, Any]) -> dict[str,
 def _host(name: str, fields: Mapping[str, Any]) -> RemoteHost:
     engine = fields.get("engine", "logctl")
     service = fields.get("service", UNITS[engine])
-    found = ssh_host(fields.get("host", name), fields.get("user"))
+    destination = SshDestination(fields.get("host", name), fields.get("user"), int(fields.get("port", 0)) or None)
+    found = ssh_host(destination)
     return RemoteHost(
         name,
         found.host,
-        int(fields.get("port", found.port or SSH_PORT)),
-        fields.get("user", found.user),
+        found.port,
+        found.user,
         os.path.expanduser(fields["key"]) if "key" in fields else None,
         fields.get("jump", found.jump),
         FLAGS[fields.get("sudo", "no")],
@@ -107,6 +109,7 @@ def _host(name: str, fields: Mapping[str, Any]) -> RemoteHost:
         settings={name: value.strip() for name, value in fields["settings"].items()},
         ssh=found.options,
         known_hosts_files=found.known_hosts_files,
+        destination=destination,
     )
 
 
@@ -121,19 +124,18 @@ def jump_host(text: str, hosts: Mapping[str, RemoteHost]) -> RemoteHost:
         raise UsageError(
             f"{text!r} is not a valid jump host", "write the jump host as [USER@]HOST[:PORT] in ~/.ssh/config"
         )
-    found = ssh_host(named[2].strip("[]"), named[1])
-    port = int(named[3] or found.port or SSH_PORT)
-    jump = before or found.jump
-    user = named[1] or found.user
+    destination = SshDestination(named[2].strip("[]"), named[1], int(named[3] or 0) or None)
+    found = ssh_host(destination)
     return RemoteHost(
         text,
         found.host,
-        port,
-        user,
-        jump=jump,
+        found.port,
+        found.user,
+        jump=before or found.jump,
         identities=found.identities,
         ssh=found.options,
         known_hosts_files=found.known_hosts_files,
+        destination=destination,
     )
 
 

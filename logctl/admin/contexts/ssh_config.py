@@ -1,72 +1,67 @@
-"""The settings of a machine in `~/.ssh/config`, as `ssh HOST` applies them, and the options that logctl ignores.
+"""The SSH configuration of a machine, as `ssh -G` resolves it. Without a working ssh, paramiko reads `~/.ssh/config`.
 
-paramiko reads the file, after some lines are rewritten here: it does not support `Include` or comments behind a value,
-applies a `Match` whose criterion it does not know, and keeps both ProxyJump and ProxyCommand where ssh takes the first.
+ssh takes `~` from the account, and logctl from $HOME. Where the two differ, ssh is given the files under $HOME.
 """
 
 from __future__ import annotations
 
 import os
 import re
-import shlex
-from collections.abc import Iterator
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from glob import glob
-from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SCRIPT_MAX_BYTES, read_file
 
-if TYPE_CHECKING:
-    import paramiko
+SshSettings = Mapping[str, Sequence[str]]
+"""The values of each option, by its name in lower case."""
 
+SSH_PORT: Final = 22
 _FILE: Final = "~/.ssh/config"
-_DEEPEST: Final = 16
-"""As in OpenSSH: a file that includes itself ends there."""
-_CARRIED_OUT: Final = {
-    "hostname", "user", "port", "identityfile", "identitiesonly", "identityagent", "hostkeyalias", "proxy",
-    "canonicalizehostname", "canonicaldomains", "canonicalizemaxdots", "canonicalizefallbacklocal",
-}  # fmt: skip
-_WITHOUT_BEARING: Final = {
-    "addkeystoagent", "batchmode", "compression", "controlmaster", "controlpersist", "escapechar", "fingerprinthash",
-    "forwardx11", "forwardx11timeout", "forwardx11trusted", "hashknownhosts", "ignoreunknown", "ipqos", "loglevel",
-    "logverbose", "numberofpasswordprompts", "serveralivecountmax", "serveraliveinterval", "syslogfacility",
-    "tcpkeepalive", "updatehostkeys", "usekeychain", "visualhostkey", "xauthlocation",
-}  # fmt: skip
-"""Options that change neither where nor how a command's connection is made."""
-_OFF: Final = ("no", "none", "false")
-_AS_LOGCTL: Final = {
-    "addressfamily": ("any",),
-    "preferredauthentications": ("publickey",),
-    "pubkeyauthentication": ("yes", "true"),
-    "stricthostkeychecking": ("yes", "true", "ask"),
-    "userknownhostsfile": ("~/.ssh/known_hosts",),
-    "globalknownhostsfile": ("/etc/ssh/ssh_known_hosts",),
-}
-"""Option -> the values that describe what logctl does anyway; for all other options, those that switch them off."""
-_CRITERIA: Final = ("all", "canonical", "final", "exec", "host", "originalhost", "user", "localuser")
-_LINE: Final = re.compile(r"\s*(\w*)[\s=]*(.*)")
+_ONLY_IN_OPENSSH: Final = (
+    "AddressFamily", "BindAddress", "BindInterface", "CertificateFile", "ControlPath", "DynamicForward", "ForwardAgent",
+    "KnownHostsCommand", "LocalForward", "PKCS11Provider", "RemoteCommand", "RemoteForward", "RevokedHostKeys",
+    "SetEnv",
+)  # fmt: skip
+_PLAIN_MATCH: Final = re.compile(r"all|(!?(host|originalhost|user|localuser)\s+\S+(\s+|$))+")
+
+
+class SshDestination(NamedTuple):
+    """A machine as a command line of ssh names it. None leaves a value to the configuration."""
+
+    name: str
+    user: str | None = None
+    port: int | None = None
+
+    @property
+    def options(self) -> list[str]:
+        return [*(["-p", str(self.port)] if self.port else []), *(["-l", self.user] if self.user else [])]
+
+    def __str__(self) -> str:
+        name = f"[{self.name}]" if ":" in self.name else self.name
+        return (f"{self.user}@" if self.user else "") + name + (f":{self.port}" if self.port else "")
 
 
 class SshOptions(NamedTuple):
-    """`proxy_name`: the name that was looked up, for the token %n of `proxy_command`. `agent`: the value of
-    IdentityAgent. `ignored`: the options that apply to the machine and are not carried out."""
+    """`agent`: the value of IdentityAgent. `ignored`: the machine's options that a login by paramiko leaves out."""
 
     identities_only: bool = False
     agent: str = ""
     proxy_command: str = ""
-    proxy_name: str = ""
     host_key_alias: str = ""
     ignored: tuple[str, ...] = ()
+    control_path: str = ""
+    checks_strictly: bool = True
+    forks: bool = False
 
 
 class SshHost(NamedTuple):
-    """`host`: where to connect to. `identities`: files with private keys. None: not in the file."""
+    """`host`: where to connect to. `identities`: files with private keys. `user` None: the local user."""
 
     host: str
-    port: int | None = None
-    user: str | None = None
+    port: int
+    user: str | None
     identities: tuple[str, ...] = ()
     jump: str | None = None
     options: SshOptions = SshOptions()
@@ -74,97 +69,141 @@ class SshHost(NamedTuple):
     """Those of UserKnownHostsFile, which only a tunnel reads."""
 
 
-def ssh_host(name: str, user: str | None = None) -> SshHost:
-    """The machine that `ssh [-l USER] NAME` would reach. Raises UsageError for a file that cannot be read."""
-    path = Path(_FILE).expanduser()
+def ssh_host(destination: SshDestination) -> SshHost:
+    """Return the machine that ssh would reach. Raises UsageError for a configuration that cannot be read."""
+    path = os.path.expanduser(_FILE)
+    if not os.path.exists(path):
+        return SshHost(destination.name, destination.port or SSH_PORT, destination.user)
+    found = openssh_host(destination)
+    if isinstance(found, SshHost):
+        return found
     try:
-        stamp = path.stat().st_mtime_ns
-    except OSError:
-        return SshHost(name)
-    from paramiko.ssh_exception import CouldNotCanonicalize
-
-    config, spellings = _parsed(path, stamp, user)
-    try:
-        found = config.lookup(name)
-        port = int(found["port"]) if "port" in found else None
-    except (ValueError, KeyError, OSError, CouldNotCanonicalize) as error:
-        raise UsageError(f"{_FILE} cannot be applied to host {name}: {error or type(error).__name__}") from None
-    kind, _, proxy = found.get("proxy", "").partition(" ")
-    proxy = "" if proxy.lower() == "none" else proxy
-    command = proxy if kind == "proxycommand" else ""
-    options = SshOptions(
-        found.get("identitiesonly", "").lower() in ("yes", "true"),
-        found.get("identityagent", "").replace("%d", "~"),
-        command,
-        name if command else "",
-        found.get("hostkeyalias", ""),
-        tuple(spellings[key] for key, value in found.items() if _is_ignored(key, value)),
-    )
-    identities = tuple(os.path.expanduser(one) for one in found.get("identityfile", ()))
-    jump = proxy.removeprefix("ssh://") if kind == "proxyjump" else ""
-    known_hosts = tuple(map(os.path.expanduser, found.get("userknownhostsfile", "").replace("%d", "~").split()))
-    return SshHost(found["hostname"], port, found.get("user"), identities, jump or None, options, known_hosts)
-
-
-def _is_ignored(key: str, value: object) -> bool:
-    return key not in _CARRIED_OUT | _WITHOUT_BEARING and str(value).lower() not in _AS_LOGCTL.get(key, _OFF)
-
-
-@lru_cache(maxsize=16)
-def _parsed(path: Path, stamp: int, user: str | None) -> tuple[paramiko.SSHConfig, dict[str, str]]:
-    """The file, and the names of its options as they are written. `stamp`: when it was changed, so that a changed file
-    is read again."""
-    from paramiko.ssh_exception import ConfigParseError
-
-    from logctl.admin.contexts.ssh.config_parser import SshConfigParser
-
-    try:
-        lines = [*([f"User {user}"] if user else []), *_lines(path, "Host *", _DEEPEST)]
-        lines = [new for line in lines for new in _rewritten(line)]
-        names = [line.split()[0] for line in lines]
-        return SshConfigParser.from_text("\n".join(lines)), {name.lower(): name.replace("_", " ") for name in names}
-    except (OSError, ValueError, ConfigParseError) as error:
+        return _host(destination, _plain_settings(path, destination))
+    except (OSError, ValueError) as error:
         raise UsageError(
-            f"{_FILE} cannot be read: {error}", "run `ssh -G HOST` to check the SSH configuration"
+            f"{_FILE} cannot be applied to host {destination.name}: {error}; {found}",
+            f"make `ssh -G {destination.name}` work: install OpenSSH's client, or correct the file",
         ) from None
 
 
-def _rewritten(line: str) -> list[str]:
-    """The lines that paramiko reads as ssh reads this one."""
-    if not line.strip() or line.lstrip().startswith("#"):
-        return []
-    name, value = _LINE.findall(line)[0]
-    if name.lower() != "proxycommand" and '"' not in value:
-        value = re.sub(r"\s+#.*", "", value)
-    if name.lower() in ("proxycommand", "proxyjump"):
-        return [f"Proxy {name.lower()} {value.strip()}"]
-    if name.lower() == "match" and (criterion := _unknown_criterion(value)):
-        return ["Host *", f"Match_{criterion} yes", "Host !*"]  # reported as an option; its section is not applied
-    return [f"{name} {value}"]
+def openssh_host(destination: SshDestination) -> SshHost | str:
+    """Return the machine as the installed ssh resolves it, or the reason why ssh cannot."""
+    if not (command := ssh_command()):
+        return "ssh is not installed"
+    path = os.path.expanduser(_FILE)
+    return _resolved(command, destination, (path, os.stat(path).st_mtime_ns if os.path.exists(path) else 0))
 
 
-def _unknown_criterion(text: str) -> str:
-    words = iter(shlex.split(text))
-    for word in words:
-        criterion = word.lstrip("!")
-        if criterion not in _CRITERIA:
-            return re.sub(r"\W.*", "", criterion) or "criterion"
-        if criterion not in _CRITERIA[:3]:
-            next(words, None)
-    return ""
+def ssh_command() -> tuple[str, ...]:
+    """Return the first words of each call of ssh; none where ssh is not installed."""
+    from shutil import which
+
+    if (program := which("ssh")) is None:
+        return ()
+    path = os.path.expanduser(_FILE)
+    return (program, "-F", path if os.path.exists(path) else os.devnull) if other_home() else (program,)
 
 
-def _lines(path: Path, section: str, depth: int) -> Iterator[str]:
-    """Of the file and those that it includes. `section`: the line `Host` or `Match` that it begins in."""
-    for line in read_file(path, SCRIPT_MAX_BYTES).decode().splitlines():
-        word, *patterns = line.replace("=", " ", 1).split() or [""]
-        if word.lower() in ("host", "match"):
-            section = line
-        if word.lower() != "include":
-            yield line
-            continue
-        for pattern in patterns if depth else ():
-            place = Path(_FILE).expanduser().parent / Path(pattern.strip('"')).expanduser()
-            for included in sorted(glob(str(place))):
-                yield from _lines(Path(included), section, depth - 1)
-                yield section
+def other_home() -> str | None:
+    """Return the home folder that ssh would use, if that is not $HOME."""
+    from logctl.common.system.ssh_support import account_home
+
+    home = account_home()
+    return home if home and os.path.realpath(home) != os.path.realpath(os.path.expanduser("~")) else None
+
+
+@lru_cache(maxsize=1024)
+def _resolved(command: tuple[str, ...], destination: SshDestination, stamp: tuple[str, int]) -> SshHost | str:
+    """Run `ssh -G`. `stamp` is the file's path and time, so that a changed file is read again."""
+    import subprocess
+    from tempfile import TemporaryFile
+
+    from logctl.admin.wording import last_lines
+
+    words = [*command, "-G", "-T", *destination.options, "--", destination.name]
+    try:
+        with TemporaryFile() as errors:  # a daemon that `Match exec` starts would keep a pipe open
+            done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, check=False)
+            errors.seek(0)
+            if done.returncode:
+                return f"ssh says: {last_lines(errors.read().decode(errors='replace'))}"
+    except OSError as error:
+        return f"ssh cannot be run: {error.strerror}"
+    settings: dict[str, list[str]] = {}
+    for line in done.stdout.decode(errors="surrogateescape").splitlines():
+        name, _, value = line.partition(" ")
+        settings.setdefault(name, []).append(value)
+    return _host(destination, settings)
+
+
+def _plain_settings(path: str, destination: SshDestination) -> SshSettings:
+    """Read the file with paramiko. Raises OSError, and ValueError also for a line that paramiko would misread."""
+    from paramiko import SSHConfig, SSHException
+
+    lines = [f"{name} {value}" for name, value in (("User", destination.user), ("Port", destination.port)) if value]
+    text = read_file(path, SCRIPT_MAX_BYTES).decode("utf-8-sig")
+    for name, written in re.findall(r"(?m)^[ \t]*(\w+)[ \t=]*([^\r\n]*)", text):
+        value = written if name.lower() == "proxycommand" or '"' in written else re.sub(r"\s+(#.*)?$", "", written)
+        if name.lower() == "include" or (name.lower() == "match" and not _PLAIN_MATCH.fullmatch(value)):
+            raise ValueError(f"only OpenSSH can follow the line `{name} {value}`")
+        lines.append(f"{name} {value}")
+    try:
+        found = SSHConfig.from_text("\n".join(lines)).lookup(destination.name)
+    except (SSHException, KeyError) as error:
+        raise ValueError(f"an option is missing or wrong: {error}") from None
+    return {name: value if isinstance(value, list) else [value or "none"] for name, value in found.items()}
+
+
+def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
+    """Interpret the settings. `ssh -G` leaves the tokens of keys and proxies unexpanded."""
+    from logctl.common.system.ssh_support import proxy_word
+
+    values = {name: found[0] for name, found in settings.items() if found[0].lower() != "none"}
+    host = values.get("hostname", destination.name)
+    host = destination.name if host == destination.name.lower() else host  # listeners keep the inventory's spelling
+    port, user, alias = int(values.get("port", SSH_PORT)), values.get("user"), values.get("hostkeyalias", "")
+    tokens = {"h": host, "p": str(port), "n": destination.name, "k": alias or destination.name}
+    tokens |= {"r": user or _local_user(), "u": _local_user(), "d": os.path.expanduser("~")}
+
+    def path(text: str) -> str:
+        return os.path.expanduser(os.path.expandvars(_expanded(text, tokens)))
+
+    def under_home(text: str) -> str:
+        return path(re.sub(f"^{re.escape(home)}/(?=\\.ssh/)", "~/", text) if (home := other_home()) else text)
+
+    proxy = next((name for name in settings if name in ("proxycommand", "proxyjump")), "")  # the first wins
+    jump, command = (values.get(name, "") if name == proxy else "" for name in ("proxyjump", "proxycommand"))
+    files = re.split(r" +(?=[/~%]|\w:)", values.get("userknownhostsfile", ""))  # a path may contain blanks
+    known_hosts = tuple(under_home(file) for file in files if file)
+    is_strict = values.get("stricthostkeychecking", "ask").lower() in ("ask", "yes", "true")
+    ignored = [name for name in _ONLY_IN_OPENSSH if values.get(name.lower(), "no").lower() not in ("no", "any")]
+    if not is_strict:
+        ignored.append("StrictHostKeyChecking")
+    if any(os.path.normpath(file.rstrip("2")) != os.path.normpath(path("~/.ssh/known_hosts")) for file in known_hosts):
+        ignored.append("UserKnownHostsFile")
+    options = SshOptions(
+        values.get("identitiesonly", "").lower() in ("yes", "true"),
+        under_home(settings.get("identityagent", [""])[0]),
+        _expanded(command, {token: proxy_word(value) for token, value in tokens.items()}),
+        alias,
+        tuple(ignored),
+        under_home(values.get("controlpath", "")),
+        is_strict,
+        values.get("forkafterauthentication") == "yes",
+    )
+    identities = tuple(map(path, settings.get("identityfile", ())))
+    jump = _expanded(jump, tokens).replace("ssh://", "")
+    return SshHost(host, port, user, identities, jump or None, options, known_hosts)
+
+
+def _expanded(text: str, tokens: Mapping[str, str]) -> str:
+    return re.sub(r"%(.)", lambda token: "%" if token[1] == "%" else tokens.get(token[1], token[0]), text)
+
+
+def _local_user() -> str:
+    from getpass import getuser
+
+    try:
+        return getuser()
+    except (KeyError, OSError):  # a container's user may have no name
+        return ""

@@ -216,10 +216,13 @@ def _warnings(context: Context) -> Iterator[str]:
     """Yield the warnings about a context's file of properties and its SSH hosts."""
     from logctl.admin.contexts.inventory import tunnel_hosts
     from logctl.admin.contexts.properties import from_file, relative_paths
+    from logctl.admin.contexts.ssh.openssh_login import openssh_hops
 
     yield from relative_paths(from_file(context.command_config)[0] if context.command_config else ())
-    for host in tunnel_hosts(context):
-        if ignored := [option for option in host.ssh.ignored if option.lower() != "userknownhostsfile"]:
+    hosts = tunnel_hosts(context)
+    for host in hosts:
+        ignored = [option for option in host.ssh.ignored if option != "UserKnownHostsFile"]
+        if ignored and not openssh_hops(hosts):
             yield f"logctl ignores these options of ~/.ssh/config for {host.name}: {', '.join(ignored)}"
 
 

@@ -77,12 +77,14 @@ class SshServer:
         self._process: subprocess.Popen[bytes] | None = None
         self.start()
 
-    def start(self) -> None:
+    def start(self, *options: str) -> None:
+        """Start sshd with further options, each as NAME=VALUE."""
         config = self.folder / "sshd_config"
         config.write_text(_CONFIG.format(host=self.host, port=self.port, folder=self.folder, path=os.environ["PATH"]))
         (self.folder / "sshd.log").unlink(missing_ok=True)
         with (self.folder / "sshd.log").open("ab") as log:
-            self._process = subprocess.Popen([*self._launcher, str(SSHD), "-D", "-e", "-f", str(config)], stderr=log)
+            command = [str(SSHD), "-D", "-e", "-f", str(config), *(f"-o{option}" for option in options)]
+            self._process = subprocess.Popen([*self._launcher, *command], stderr=log)
         wait_until(lambda: b"Server listening" in (self.folder / "sshd.log").read_bytes(), "sshd", 10)
 
     def stop(self) -> None:

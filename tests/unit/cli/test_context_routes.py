@@ -79,7 +79,8 @@ def test_a_registry_takes_the_route_unless_a_flag_names_this_machine(proxy):
 
 
 @pytest.mark.parametrize("option", ["--proxy socks5://", "--proxy http://", "--ssh "])
-def test_a_tunnel_that_is_down_is_not_bypassed(cluster, option):
+def test_a_tunnel_that_is_down_is_not_bypassed(cluster, option, monkeypatch):
+    monkeypatch.setenv("PATH", "")  # without ssh, no process starts
     logctl(f"context add far -b {cluster.bootstrap} {option}127.0.0.1:{free_port()} --use")
     assert "connection refused" in logctl("topic list", 7).err
     assert not any(broker.asked for broker in cluster.brokers.values())

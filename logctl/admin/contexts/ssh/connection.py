@@ -13,12 +13,14 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.inventory import SSH_PORT, RemoteHost
+from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.ssh.known_hosts import HostKey, KnownHosts
 from logctl.admin.contexts.ssh.login_keys import LoginKeys
 from logctl.admin.contexts.ssh.proxy_command import ProxyProcess
+from logctl.admin.contexts.ssh_config import SSH_PORT
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied, Unreachable
+from logctl.common.system import shell_words
 from logctl.security.route import TunnelDown
 
 if TYPE_CHECKING:
@@ -27,8 +29,10 @@ if TYPE_CHECKING:
 AskSecret = Callable[[str], str]
 """Asks the operator for a password; raises UsageError where no prompt is possible."""
 
+SILENCE_S: Final = 10
+NO_ANSWER: Final = "no answer to the connection attempt"
+REFUSED_THERE: Final = "the connection is refused there, or the host name does not resolve"
 _KEEPALIVE_S: Final = 10
-_SILENCE_S: Final = 10.0
 _LOST_AFTER_MS: Final = 30_000
 
 
@@ -96,13 +100,8 @@ class SshConnection:
             return self._transport.open_channel("direct-tcpip", (host, port), ("127.0.0.1", 0), timeout=timeout_s)
         except (paramiko.SSHException, EOFError) as error:
             if getattr(error, "code", None) == paramiko.OPEN_FAILED_ADMINISTRATIVELY_PROHIBITED:
-                raise TunnelDown(
-                    f"the SSH host {self.host.name} forbids forwarding to {host}:{port}",
-                    "ask its administrator to allow that with AllowTcpForwarding and PermitOpen",
-                ) from None
-        if time.monotonic() < ends_s:
-            raise ConnectionError("the connection is refused there, or the host name does not resolve")
-        raise TimeoutError("no answer to the connection attempt")
+                raise forwarding_forbidden(self.host, host, port) from None
+        raise ConnectionError(REFUSED_THERE) if time.monotonic() < ends_s else TimeoutError(NO_ANSWER)
 
     def watch(self) -> None:
         """Close the connection once its server stops answering, as after a change of the network. Returns when the
@@ -114,9 +113,9 @@ class SshConnection:
                 self.received_s = time.monotonic()
                 probe = threading.Thread(target=self._probe, name="ssh probe", daemon=True)
                 probe.start()
-            elif time.monotonic() - self.received_s >= _SILENCE_S:
+            elif time.monotonic() - self.received_s >= SILENCE_S:
                 self._transport.close()
-            self._transport.join(_SILENCE_S / 2)
+            self._transport.join(SILENCE_S / 2)
 
     def _probe(self) -> None:
         """Send a request that every SSH server answers, and wait for the answer."""
@@ -139,7 +138,7 @@ class SshConnection:
             assert way is not None
             return way.open_channel("direct-tcpip", address, ("127.0.0.1", 0), timeout=self._timeout_s)
         if self.host.ssh.proxy_command:
-            self._proxy = ProxyProcess(self.host)
+            self._proxy = ProxyProcess(self.host.ssh.proxy_command)
             return self._proxy.socket
         found = socket.create_connection(address, self._timeout_s)
         found.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # or each command waits for a delayed ACK
@@ -212,6 +211,21 @@ class SshConnection:
             "add the SSH key to the agent with ssh-add, or name its file with IdentityFile in ~/.ssh/config or with "
             "`key:` in the inventory",
         )
+
+
+def forwarding_forbidden(ssh_host: RemoteHost, host: str, port: int) -> TunnelDown:
+    """Return the error for an address to which the SSH server refuses to forward."""
+    return TunnelDown(
+        f"the SSH host {ssh_host.name} forbids forwarding to {host}:{port}",
+        "ask its administrator to allow that with AllowTcpForwarding and PermitOpen",
+    )
+
+
+def login_command(hosts: Sequence[RemoteHost]) -> str:
+    """Return the command with which the user can log in at the last host, and record the host keys on the way."""
+    *jumps, last = (host.destination for host in hosts)
+    way = ["-J", ",".join(map(str, jumps))] if jumps else []
+    return shell_words.join(["ssh", *way, *last.options, last.name])
 
 
 def key_address(host: RemoteHost) -> tuple[str, int]:

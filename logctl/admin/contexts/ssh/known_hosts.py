@@ -12,7 +12,6 @@ import binascii
 import hashlib
 import hmac
 import os
-import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -20,6 +19,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.patterns import matches
+from logctl.common.system import shell_words
 from logctl.common.system.private_folders import make_private_folder
 
 _SSH_PORT: Final = 22
@@ -105,13 +105,9 @@ class KnownHosts:
         line = f"{_name(host, port)} {key.kind} {base64.b64encode(key.data).decode()}\n".encode()
         try:
             make_private_folder(self.own.parent)
-            file = os.open(self.own, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            try:
-                size = os.fstat(file).st_size
-                unfinished = size and os.pread(file, 1, size - 1) != b"\n"
-                os.write(file, b"\n" + line if unfinished else line)
-            finally:
-                os.close(file)
+            with open(self.own, "a+b", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+                file.seek(max(0, file.tell() - 1))
+                file.write(line if file.read() in (b"", b"\n") else b"\n" + line)
         except OSError as error:
             sentence = f"the SSH host key was not recorded: {self.own} cannot be written: {error.strerror}"
             raise OperationFailed(sentence) from None
@@ -127,7 +123,7 @@ def _changed(
         "no credentials or commands were sent to the machine",
         "an attacker may be intercepting the connection. If the machine was reinstalled, compare the fingerprint at "
         f"its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "
-        f"-f {shlex.quote(str(alike[0].path))}`, and record the new one with `{record_command}`",
+        f"-f {shell_words.quote(str(alike[0].path))}`, and record the new one with `{record_command}`",
     )
 
 

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import base64
 import os
-import socket
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.system.ssh_support import HAS_UNIX_SOCKETS, unix_socket
 
 if TYPE_CHECKING:
     import paramiko
@@ -65,16 +65,19 @@ class LoginKeys:
 @contextmanager
 def _agent_keys(configured: str) -> Iterator[tuple[paramiko.AgentKey, ...]]:
     """No keys where no agent answers. `configured`: the value of IdentityAgent."""
-    from paramiko import SSHException
+    from paramiko import Agent, SSHException
     from paramiko.agent import AgentSSH
 
-    if configured in ("", "SSH_AUTH_SOCK"):
-        configured = "$SSH_AUTH_SOCK"
     agent = AgentSSH()
-    with socket.socket(socket.AF_UNIX) as connection:
-        if configured.lower() != "none":
-            with suppress(OSError, SSHException):
-                connection.connect(os.path.expanduser(os.path.expandvars(configured)))
+    with ExitStack() as stack:
+        with suppress(OSError, SSHException):
+            if configured.lower() == "none":
+                pass
+            elif configured in ("", "SSH_AUTH_SOCK") or not HAS_UNIX_SOCKETS:
+                agent = stack.enter_context(closing(Agent()))  # on Windows, Pageant or the pipe of OpenSSH's agent
+            else:
+                connection = stack.enter_context(unix_socket())
+                connection.connect(configured)
                 agent._connect(connection)  # type: ignore[attr-defined]  # paramiko's Agent takes no path
         yield agent.get_keys()
 

@@ -152,8 +152,10 @@ def test_a_tunnel_with_a_jump_host_is_opened_again_without_asking_for_the_passph
     assert site.bastion.login_count == before + 4
 
 
-def test_a_silent_connection_is_replaced(site, monkeypatch):
-    monkeypatch.setattr("logctl.admin.contexts.ssh.connection._SILENCE_S", 2.0)
+@pytest.mark.parametrize("has_master", [True, False])
+def test_a_silent_connection_is_replaced(site, monkeypatch, has_master):
+    monkeypatch.setattr("logctl.admin.contexts.ssh.connection.SILENCE_S", 2)
+    monkeypatch.setattr("logctl.admin.contexts.ssh.openssh_login.HAS_UNIX_SOCKETS", has_master)
     site.add_context("--ssh bastion")
     with resolve_connection(ClusterTarget()).client() as client:
         cluster, before = Cluster(client), site.bastion.login_count
@@ -170,7 +172,7 @@ def test_an_unknown_host_key_is_refused_before_the_login(site, ssh_folder):
     (ssh_folder / "known_hosts").rename(ssh_folder / "other_hosts")
     site.add_context("--ssh bastion")
     before = site.bastion.login_count
-    assert f"run `ssh -p {site.bastion.port} " in logctl("topic list", code=8).err
+    assert "run `ssh bastion`" in logctl("topic list", code=8).err
     assert site.bastion.login_count == before
     with (ssh_folder / "config").open("a") as config:
         config.write("\nUserKnownHostsFile ~/.ssh/other_hosts")

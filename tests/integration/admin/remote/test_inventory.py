@@ -9,6 +9,7 @@ from support.command_runner import run_command
 
 from logctl.admin.contexts.contexts import load, path
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, inventory, jump_host, select
+from logctl.admin.contexts.ssh_config import SshDestination
 from logctl.common.errors import UsageError
 
 WHOLE = """
@@ -48,7 +49,9 @@ def written(text: str) -> None:
 def test_fields_of_a_node_win_over_the_defaults() -> None:
     written(WHOLE)
     assert hosts_of(load().named("prod")) == {
-        "kafka-1": RemoteHost("kafka-1", "kafka-1", user="ops", key="/keys/ops", sudo=True),
+        "kafka-1": RemoteHost(
+            "kafka-1", "kafka-1", user="ops", key="/keys/ops", sudo=True, destination=SshDestination("kafka-1", "ops")
+        ),
         "kafka-2": RemoteHost(
             "kafka-2",
             "fe80::2%eth0",
@@ -62,6 +65,7 @@ def test_fields_of_a_node_win_over_the_defaults() -> None:
             ("/data/a", "/data/b"),
             "/var/log/kafka/server.log",
             12,
+            destination=SshDestination("fe80::2%eth0", "root", 2222),
         ),
     }
 

@@ -132,9 +132,9 @@ def test_the_error_of_a_proxy_command_is_shown(operator: Operator) -> None:
 
 def test_options_that_are_not_carried_out_are_named(operator: Operator, agent: Agent) -> None:
     options = "BindAddress 127.0.0.1\nForwardAgent no\nServerAliveInterval 5\nStrictHostKeyChecking no"
-    operator.configure(f"IdentityFile {agent.locked}\n{options}\nMatch tagged lab\nProxyCommand false")
+    operator.configure(f"IdentityFile {agent.locked}\n{options}")
     done = operator.exec()
-    named = "BindAddress, StrictHostKeyChecking, Match tagged"
+    named = "BindAddress, StrictHostKeyChecking"
     assert (done.code, done.err) == (0, f"warning: logctl ignores these options of ~/.ssh/config for k1: {named}\n")
 
 

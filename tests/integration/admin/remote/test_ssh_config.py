@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 from support.clusters.ssh_server import SshServer, make_key
@@ -44,13 +45,11 @@ Host kafka-* !kafka-9
         "      kafka-1:\n      kafka-2: {port: 22, user: root, key: /k, jump: other}\n"
         "      kafka-3: {host: 10.0.0.3}\n      kafka-9:\n"
     )
-    names = (str(folder / "kafka"),)
-    assert hosts["kafka-1"] == RemoteHost(
-        "kafka-1", "kafka-1.example.com", 2222, "ops", jump="ann@bastion", identities=names
-    )
+    assert hosts["kafka-1"][1:6] == ("kafka-1.example.com", 2222, "ops", None, "ann@bastion")
+    assert hosts["kafka-1"].identities == (str(folder / "kafka"),)
     assert hosts["kafka-2"][1:6] == ("kafka-2.example.com", 22, "root", "/k", "other")
-    assert hosts["kafka-3"] == RemoteHost("kafka-3", "10.0.0.3")
-    assert hosts["kafka-9"] == RemoteHost("kafka-9", "kafka-9")
+    assert hosts["kafka-3"][1:6] == ("10.0.0.3", 22, ANY, None, None)
+    assert hosts["kafka-9"][1:6] == ("kafka-9", 22, ANY, None, None)
 
 
 def test_included_files_are_read(folder: Path) -> None:
