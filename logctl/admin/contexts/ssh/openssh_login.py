@@ -39,9 +39,11 @@ _GUARD: Final = """
 trap '' INT QUIT
 folder=$1; shift
 exec 3<&0 </dev/null
-{ trap '' HUP TERM; read -r line <&3; kill -s TERM -- -$$ || kill $$; rm -rf "$folder"; } 2>/dev/null &
+end() { kill -s TERM -- -$$ || kill $$; }
+{ trap '' HUP TERM; read -r line <&3; end; rm -rf "$folder"; end; } 2>/dev/null &
 exec "$@" 3<&-
 """
+"""The signal is sent twice, because ssh can overlook a signal that arrives just before it waits for its sockets."""
 _OPTIONS: Final = (
     "ClearAllForwardings=yes", "ControlPersist=no", "ForwardAgent=no", "ForwardX11=no", "LogLevel=INFO",
     "PermitLocalCommand=no", "RequestTTY=no", "ServerAliveCountMax=2", "UpdateHostKeys=no", "VisualHostKey=no",

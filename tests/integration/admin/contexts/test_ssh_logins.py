@@ -143,7 +143,7 @@ def test_a_running_master_is_used_and_left_running(configure, server, tmp_path):
                     assert_carries(log_in())
                     close_tunnels()
             finally:
-                master.terminate()
+                master.kill()
 
 
 @pytest.mark.usefixtures("each_client")
