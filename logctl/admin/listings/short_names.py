@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -92,10 +91,16 @@ def _without_shared(name: str, shares: Mapping[str, int], room: NameRoom) -> str
     return room.without_middle(form)
 
 
+def _common_length(first: str, second: str) -> int:
+    """Return the length of the common prefix."""
+    length = min(len(first), len(second))
+    return next((index for index in range(length) if first[index] != second[index]), length)
+
+
 def _by_difference(names: Sequence[str], room: NameRoom) -> dict[str, str]:
     """Return the beginning of each name, and the part around the place where it departs from the most similar name."""
     ordered = sorted(names)
-    common = [0, *(len(os.path.commonprefix(pair)) for pair in pairwise(ordered)), 0]  # noqa: RUF071 - no paths
+    common = [0, *(_common_length(*pair) for pair in pairwise(ordered)), 0]
     head_cells = room.width // 4
     rest = room._replace(width=room.width - head_cells - room.measure(room.sign))
     forms = {}

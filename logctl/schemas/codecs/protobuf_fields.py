@@ -132,7 +132,7 @@ def _single(field: Any, value: Any, depth: int) -> Any:
             raise expected("true or false", value)
         return value
     if field.type == Field.TYPE_BYTES:
-        return base64.b64encode(codec.from_base64(value)).decode()
+        return base64.urlsafe_b64encode(codec.from_base64(value)).decode()  # the alphabet that the library decodes
     return codec.utf8(value).decode()
 
 
