@@ -49,11 +49,9 @@ class SshOptions(NamedTuple):
     identities_only: bool = False
     agent: str = ""
     proxy_command: str = ""
+    control_path: str = ""
     host_key_alias: str = ""
     ignored: tuple[str, ...] = ()
-    control_path: str = ""
-    checks_strictly: bool = True
-    forks: bool = False
 
 
 class SshHost(NamedTuple):
@@ -67,6 +65,8 @@ class SshHost(NamedTuple):
     options: SshOptions = SshOptions()
     known_hosts_files: tuple[str, ...] = ()
     """Those of UserKnownHostsFile, which only a tunnel reads."""
+    checks_strictly: bool = True
+    forks: bool = False
 
 
 def ssh_host(destination: SshDestination) -> SshHost:
@@ -185,15 +185,14 @@ def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
         values.get("identitiesonly", "").lower() in ("yes", "true"),
         under_home(settings.get("identityagent", [""])[0]),
         _expanded(command, {token: proxy_word(value) for token, value in tokens.items()}),
+        under_home(values.get("controlpath", "")),
         alias,
         tuple(ignored),
-        under_home(values.get("controlpath", "")),
-        is_strict,
-        values.get("forkafterauthentication") == "yes",
     )
+    forks = values.get("forkafterauthentication") == "yes"
     identities = tuple(map(path, settings.get("identityfile", ())))
     jump = _expanded(jump, tokens).replace("ssh://", "")
-    return SshHost(host, port, user, identities, jump or None, options, known_hosts)
+    return SshHost(host, port, user, identities, jump or None, options, known_hosts, is_strict, forks)
 
 
 def _expanded(text: str, tokens: Mapping[str, str]) -> str:

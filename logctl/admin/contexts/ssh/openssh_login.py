@@ -170,12 +170,12 @@ def _command(hops: Sequence[Hop], *role: str) -> list[str]:
     host, configured = hops[-1]
     options = [*_OPTIONS, f"ServerAliveInterval={connection.SILENCE_S // 2}"]
     known_hosts = list(configured.known_hosts_files)
-    if configured.options.checks_strictly:
+    if configured.checks_strictly:
         options.append("StrictHostKeyChecking=yes")
         known_hosts.append(os.path.expanduser("~/.ssh/known_hosts"))  # where `logctl node ssh-check` records keys
     if known_hosts:
         options.append(f"UserKnownHostsFile={' '.join(map(_quoted, dict.fromkeys(known_hosts)))}")
-    if configured.options.forks:  # ssh before 8.7 refuses the option
+    if configured.forks:  # ssh before 8.7 refuses the option
         options.append("ForkAfterAuthentication=no")
     if host.key:
         options.append(f"IdentityFile={_quoted(host.key)}")
