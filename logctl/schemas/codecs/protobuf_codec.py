@@ -5,6 +5,7 @@ Behind the schema id stand the indexes of the message in its file, from the oute
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
@@ -69,7 +70,9 @@ class ProtobufCodec:
         size = len(message.SerializePartialToString())
         if self._has_any:  # discarding does not reach into an Any
             message.Clear()
-            self._fill(message, document)
+            # The library writes standard base64 and reads it with the URL-safe decoder, of which Python 3.15 warns.
+            with warnings.catch_warnings(action="ignore", category=FutureWarning):
+                self._fill(message, document)
         message.DiscardUnknownFields()
         name = message.DESCRIPTOR.full_name
         if not message.IsInitialized():

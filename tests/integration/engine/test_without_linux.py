@@ -15,7 +15,7 @@ LIKE_MACOS = """
 import os, resource, select, socket, sys
 
 del os.eventfd, os.fdatasync, os.memfd_create, select.epoll, socket.MSG_MORE, socket.TCP_KEEPIDLE
-del sys.modules["selectors"]
+sys.modules.pop("selectors", None)
 setrlimit = resource.setrlimit
 setrlimit(resource.RLIMIT_NOFILE, (256, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
 
