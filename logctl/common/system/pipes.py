@@ -53,13 +53,14 @@ def destination_of(descriptor: int) -> Destination:
         return Destination(descriptor, unconfirmed_kind="socket")
     if not stat.S_ISFIFO(status.st_mode):
         return Destination(descriptor)
-    if sys.platform == "win32":
-        return _WindowsPipe(descriptor)
     if sys.platform == "linux":
         return _LinuxPipe(descriptor)
     if sys.platform == "darwin" and not status.st_dev:  # a named pipe has a device, and does not report its content
         return _MacPipe(descriptor)
-    return _PosixPipe(descriptor, unconfirmed_kind="pipe")
+    if sys.platform == "win32":
+        return _WindowsPipe(descriptor)
+    else:  # noqa: RET505 - mypy resolves the names that follow a return
+        return _PosixPipe(descriptor, unconfirmed_kind="pipe")
 
 
 if sys.platform == "win32":
