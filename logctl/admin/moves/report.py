@@ -185,13 +185,8 @@ def assessed_risks(schedule: MoveSchedule) -> list[str]:
 
 def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str]:
     risks, copying = list[str](), {move.place: move for move in schedule.moves if move.adding}
-    if planned is not None and planned.missed:
+    if planned is not None:
         risks += missed_warnings(planned)
-    elif planned is not None and not planned.reached:
-        risks.append(
-            "no replica assignment was found that balances every broker within --tolerance, given the partition sizes, "
-            "racks, free disk space and topics that must stay evenly spread or must not move"
-        )
     alone = [
         place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
     ]
