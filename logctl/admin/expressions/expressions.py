@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import re
 import sys
+import threading
 from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib.machinery import PathFinder
@@ -27,6 +28,7 @@ LONGEST: Final = 2000
 _MACRO: Final = re.compile(r"\.\s*(?:all|exists|exists_one|map|filter)\s*\(\s*([A-Za-z_]\w*)\s*,")
 _REMEDY_ARGUMENT: Final = re.compile(r"""\barguments(?:['"]\s*\])?\s*\[""")
 _COLUMN: Final = re.compile(r"<input>:(\d+):(\d+): (?:Syntax error: )?(.*)")
+_LOADING: Final = threading.Lock()
 _HINT: Final = "write expressions in CEL (Common Expression Language), as in size(topics) > 3 && broker.rack == 'a'"
 
 
@@ -105,7 +107,9 @@ def expression(text: str, where: str = "") -> Expression:
 
 @cache
 def _program(text: str) -> Any:
-    return _cel().compile(text)
+    with _LOADING:
+        cel = _cel()
+    return cel.compile(text)
 
 
 def _cel() -> Any:
