@@ -12,8 +12,9 @@ from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
-from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_from, record_count, whole_topic
+from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_from, record_count
 from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
+from logctl.services.backup.model.selection import whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
 _FIRST_BATCH: Final = FetchOptions(max_bytes=1 << 20, partition_bytes=32 << 10)
@@ -40,7 +41,7 @@ def replaced_topics(
             earlier += f" with {counted(record_count(lost), 'record')}"
         sentence = (
             f"topic {name} was deleted and created again, and now has {counted(record_count(topic), 'record')}; "
-            f"`{command(whole_topic(last, name))}` brings back {earlier}"
+            f"`{command(whole_topic(last['id'], name))}` brings back {earlier}"
         )
         yield sentence, not last["deletion"]
 

@@ -36,7 +36,7 @@ from logctl.services.backup.model.points import (
     point_time_ms,
     total_bytes,
 )
-from logctl.services.backup.model.selection import SelectedTopic, TopicSource, extents_before, select_topic
+from logctl.services.backup.model.selection import SelectedTopic, TopicSource, extents_before, select_topic, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore, data_key, run_of
 from logctl.wire import compression
 from logctl.wire.checksum import crc32c
@@ -75,14 +75,10 @@ def content_of(
         if (replacement := point.get("replacement")) and name in point["topics"] and source in replacement["sources"]:
             is_target = existing is not None and existing.id_text == replacement["topic_id"]
             if is_target or replaces:
-                joined = _whole_point(name, point["id"])
+                joined = whole_topic(point["id"], name)
                 starts = dict(enumerate(replacement["end_offsets"])) if is_target else {}
                 return RestoreContent(joined, select_topic(joined, store.index), starts, replacement["sources"])
     return RestoreContent(source, select_topic(source, store.index), {}, [source])
-
-
-def _whole_point(name: str, point_id: str) -> TopicSource:
-    return TopicSource(topic=name, base=point_id, following="", until_ms=None)
 
 
 def without_restored(
@@ -239,7 +235,7 @@ class TopicJoin:
             "replacement": Replacement(
                 topic_id=self._successor["id"],
                 end_offsets=[partition["end_offset"] for partition in self._successor["partitions"]],
-                sources=[*self._content.sources, _whole_point(self._name, self._point_id)],
+                sources=[*self._content.sources, whole_topic(self._point_id, self._name)],
             ),
         }
         for damage in self._store.absent(extents).values():

@@ -12,17 +12,13 @@ from logctl.admin.wording import counted
 from logctl.common.errors import Declined
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import Point, SavedTopic, extents_of, point_time_ms
-from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes
+from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
 ReplaceCommand = Callable[[TopicSource], str]
 """Returns the command line that restores a source with --replace."""
 
 _ESTABLISHED_MS: Final = 24 * 3_600_000
-
-
-def whole_topic(point: Point, name: str) -> TopicSource:
-    return TopicSource(topic=name, base=point["id"], following="", until_ms=None)
 
 
 def record_count(topic: SavedTopic) -> int:
@@ -79,7 +75,7 @@ def refuse_accidental_successor(
     taken, *lost = candidates
     if any(record_count(_topic(store, point, name)) > record_count(_topic(store, taken, name)) for point in lost):
         sizes = ", then ".join(_size(store, point, name) for point in candidates)
-        sources = [source, *(whole_topic(point, name) for point in lost)]
+        sources = [source, *(whole_topic(point["id"], name) for point in lost)]
         raise Declined(
             f"topic {name} was deleted and created again, perhaps by a client: the store has {len(candidates)} topics "
             f"of that name, from the newest to the oldest with {sizes}",
@@ -104,7 +100,7 @@ def undo_source(
 ) -> tuple[TopicSource, list[str]]:
     """Return the source for the undo of a deletion, and the warnings about earlier topics of that name."""
     own = [point for point in points if point["cluster_id"] == deletion["cluster_id"] and point["id"] <= deletion["id"]]
-    source = whole_topic(deletion, name)
+    source = whole_topic(deletion["id"], name)
     if name not in deletion["unfinished"]:
         source = preferred_source(store, own, source)
     return source, list(namesake_warnings(store, own, source, command))
@@ -127,7 +123,7 @@ def namesake_warnings(
         is_joined = topic_id in replaced and name in point["unfinished"]
         if topic_id in (taken["topics"][name], kept_id) or is_joined or _is_merged(store, taken, point, name):
             continue
-        advice = f"if you need that topic, run `{command(whole_topic(point, name))}`"
+        advice = f"if you need that topic, run `{command(whole_topic(point['id'], name))}`"
         if name in point["unfinished"]:
             yield f"the store also has an unfinished restore of topic {name}; {advice}"
             continue

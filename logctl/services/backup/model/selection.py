@@ -47,6 +47,11 @@ def around(points: Sequence[Point], until_ms: int | None) -> tuple[Point | None,
     return points[count - 1] if count else None, points[count] if count < len(points) else None
 
 
+def whole_topic(point_id: str, name: str) -> TopicSource:
+    """Return the source for all records that the point has of a topic."""
+    return TopicSource(topic=name, base=point_id, following="", until_ms=None)
+
+
 def source_of(
     points: Sequence[Point],
     topic: str,
