@@ -3,6 +3,7 @@
 import html
 import re
 from pathlib import Path
+from unittest.mock import patch
 
 from support.dashboard import Dashboard
 from support.replayed import running
@@ -51,7 +52,7 @@ def _save_past_incident(dash: Dashboard) -> None:
 
 
 def main() -> None:
-    with demo_cluster() as demo:
+    with patch("logctl.admin.changes.journal._who", return_value="ops@demo"), demo_cluster() as demo:
         demo.add_features()
         demo.wait_for_features()
         target = ClusterTarget(demo.addresses)
