@@ -191,6 +191,19 @@ def relative_paths(given: Iterable[Given]) -> list[str]:
     ]
 
 
+def unsupported_mechanisms(given: Iterable[Given]) -> list[str]:
+    """Return a warning if the SASL mechanism that was given last is misspelt or not supported."""
+    from logctl.security.sasl.client import check_mechanism
+
+    named = [entry.value for entry in given if ALIASES.get(entry.name, entry.name) == "sasl.mechanism"]
+    if named and named[-1] and "${" not in named[-1]:
+        try:
+            check_mechanism(named[-1])
+        except UsageError as error:
+            return [f"{error.message}; {error.hint}"]
+    return []
+
+
 def refuse_unusable(given: Iterable[Given]) -> None:
     """Raise UsageError for an unknown protocol or a missing file, with which no command could connect."""
     for entry in given:

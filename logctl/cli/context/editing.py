@@ -127,7 +127,7 @@ def set_command(
       logctl context set local -X client.id=ops
     """
     from logctl.admin.contexts.edits import ContextOptions, with_options
-    from logctl.admin.contexts.properties import from_flags, refuse_unusable
+    from logctl.admin.contexts.properties import from_flags, refuse_unusable, unsupported_mechanisms
 
     options = ContextOptions(
         bootstrap_servers=bootstrap, properties=properties, command_config=command_config, cluster_id=cluster_id,
@@ -135,7 +135,8 @@ def set_command(
         proxy_password=proxy_password, mappings=mappings,
     )  # fmt: skip
     options.refuse_empty(name)
-    refuse_unusable(from_flags(properties or ()))
+    given = from_flags(properties or ())
+    refuse_unusable(given)
     if not (use or any(options)):
         hint = f"add an option such as --guard confirm, or select the context with `logctl context use {name}`"
         raise UsageError("no field to set was given", hint)
@@ -144,7 +145,7 @@ def set_command(
         context = with_options(context, options)
         if rules:
             check_rules(context)
-        for sentence in _warnings(context) if command_config or ssh else ():
+        for sentence in _warnings(context) if command_config or ssh else unsupported_mechanisms(given):
             output.warn(sentence)
         return context
 
@@ -213,12 +214,14 @@ def check_rules(context: Context) -> None:
 
 
 def _warnings(context: Context) -> Iterator[str]:
-    """Yield the warnings about a context's file of properties and its SSH hosts."""
+    """Yield the warnings about a context's properties and its SSH hosts."""
     from logctl.admin.contexts.inventory import tunnel_hosts
-    from logctl.admin.contexts.properties import from_file, relative_paths
+    from logctl.admin.contexts.properties import from_file, from_mapping, relative_paths, unsupported_mechanisms
     from logctl.admin.contexts.ssh.openssh_login import openssh_hops
 
-    yield from relative_paths(from_file(context.command_config)[0] if context.command_config else ())
+    in_file = from_file(context.command_config)[0] if context.command_config else []
+    yield from relative_paths(in_file)
+    yield from unsupported_mechanisms([*in_file, *from_mapping(context.properties, context.name)[0]])
     hosts = tunnel_hosts(context)
     for host in hosts:
         ignored = [option for option in host.ssh.ignored if option != "UserKnownHostsFile"]

@@ -228,6 +228,13 @@ def test_a_relative_path_in_the_file_of_a_context_is_warned_about(run: Run, tmp_
     assert "line 2: ssl.truststore.location=ca.pem is relative to the working directory of each command" in said
 
 
+@pytest.mark.parametrize(("value", "warns"), [("SCRAM-SHA512", True), ("plain", False), ("${env:LOGIN}", False)])
+def test_a_misspelt_mechanism_is_warned_about(run: Run, value: str, warns: bool) -> None:
+    for verb, name in (("add", "sasl.mechanism"), ("set", "sasl.mechanisms")):
+        _, said = run("context", verb, "a", "-b", "kafka:1", "-X", f"{name}={value}")
+        assert (f"does not support {value}" in said) == warns
+
+
 def test_a_context_has_its_colour_on_a_terminal_and_nowhere_else(monkeypatch: pytest.MonkeyPatch) -> None:
     keep(*(Context(colour, "x:1", colour=colour) for colour in COLOURS))
     for colour in COLOURS:
