@@ -247,9 +247,10 @@ def _throttled_undo(run: ChangeRun, operation: Operation) -> ChangeRun:
 
     if not isinstance(operation, UndoPlan) or all(step.action != "replicas.move" for step in run.plan.steps):
         return run
-    from logctl.admin.moves.undo_throttle import with_default_throttle
+    from logctl.admin.moves.undo_throttle import with_default_throttle, with_present_lists
 
-    return ChangeRun(run.session, with_default_throttle(run.plan, run.session), run.origin)
+    undo = with_present_lists(run.plan, run.session)
+    return ChangeRun(run.session, with_default_throttle(undo, run.session), run.origin)
 
 
 def with_saved_deletions(plan: Plan, session: Session) -> Plan:

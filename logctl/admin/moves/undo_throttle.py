@@ -1,15 +1,36 @@
-"""Throttles the undo of a move that only removed replicas, and that therefore had no throttle of its own."""
+"""Fits the throttle of a move's undo to the present cluster."""
 
 from __future__ import annotations
 
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.leftovers import claims_in
+from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, unclaimed_settings
 from logctl.admin.moves.limits import pace_of
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, throttled
 from logctl.admin.moves.reassignments import TargetReplicas, targets_in
 from logctl.admin.moves.schedule import resources_for, schedule
+from logctl.admin.moves.throttles import ThrottleSettings
+from logctl.client.admin.configs import Entity
+
+
+def with_present_lists(undo: Plan, session: Session) -> Plan:
+    """Return the undo that leaves the topics' lists of throttled replicas as they are now. The journal has the lists
+    from before the move, which lack the replicas that an operator has added since."""
+    if all(step.action != SET_THROTTLES for step in undo.steps):
+        return undo
+    settings = unclaimed_settings(observe(session, SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))))
+    return undo._replace(steps=tuple(_with_lists(step, settings) for step in undo.steps))
+
+
+def _with_lists(step: Step, settings: ThrottleSettings) -> Step:
+    if "claim" not in step.arguments:
+        return step
+    claim = step.arguments["claim"]
+    lists = {topic: settings.get(Entity("topic", topic), before) for topic, before in claim["lists"].items()}
+    renewed = {"claim": {**claim, "lists": lists}}
+    redo = step.undo._replace(arguments={**step.undo.arguments, **renewed}) if step.undo else None
+    return step._replace(arguments={**step.arguments, **renewed}, undo=redo)
 
 
 def with_default_throttle(undo: Plan, session: Session) -> Plan:

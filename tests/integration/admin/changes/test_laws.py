@@ -107,6 +107,15 @@ def test_a_rate_that_made_an_undo_stale_outlasts_the_next_move(judge, operator):
     apply("reassign move orders:0 --to 1,2")
 
 
+def test_the_undo_of_a_move_keeps_replicas_that_were_throttled_since(judge, operator):
+    def apply(line):
+        return judge.apply(operator, line, judge.preview(operator, line))
+
+    moved = apply("reassign move orders:0 --to 3,1 --throttle 1GiB")
+    apply("config set --topic orders leader.replication.throttled.replicas=0:1")
+    assert judge.undo(operator, moved)
+
+
 @pytest.mark.smoke
 @pytest.mark.on_both
 def test_one_random_run(judge, operator):
