@@ -82,7 +82,7 @@ def of_unsupported_settings(plan: Plan, session: Session) -> Iterator[Consequenc
 def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what new topics get from the plan and from the brokers' defaults. Equal topics share a consequence."""
     created = _created_topics(plan)
-    defaults = _broker_defaults(session, _DEFAULTS) if created else {}
+    defaults = broker_defaults(session, _DEFAULTS) if created else {}
     by_shape: dict[tuple[Any, ...], list[str]] = {}
     for change in created:
         after, configs = change.after or {}, _configs(change)
@@ -138,7 +138,7 @@ def _default_retention_ms(defaults: Mapping[str, str | None]) -> int | None:
     return next((max(-1, span * unit_ms) for span, unit_ms in spans if span is not None), None)
 
 
-def _broker_defaults(session: Session, names: Sequence[str]) -> dict[str, str | None]:
+def broker_defaults(session: Session, names: Sequence[str]) -> dict[str, str | None]:
     """Return these settings of a broker; none where the user may not read them."""
     cluster = session.cluster
     broker = Entity("broker", str(min(cluster.brokers or cluster.refresh(session.deadline, ()).brokers)))
@@ -217,7 +217,7 @@ def _of_new_topics(changes: list[Change], session: Session) -> Iterator[tuple[st
     """Yield topic, replication factor and min.insync.replicas, where the plan or a broker's defaults give them."""
     if not changes:
         return
-    defaults = _broker_defaults(session, (_MIN_ISR, _DEFAULT_FACTOR))
+    defaults = broker_defaults(session, (_MIN_ISR, _DEFAULT_FACTOR))
     for change in changes:
         factor = (change.after or {}).get("replication_factor", defaults.get(_DEFAULT_FACTOR))
         minimum = _configs(change).get(_MIN_ISR, defaults.get(_MIN_ISR))

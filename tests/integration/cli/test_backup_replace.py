@@ -72,10 +72,12 @@ def test_a_used_topic_is_replaced_on_request_and_no_group_skips_a_record(site, o
 
 
 def test_accidental_successors_are_refused_with_commands_that_restore_all_topics(site):
-    recreate(site, "xy")
-    restore = recreate(site, "z")
+    site.run(f"topic alter {site.topic} --config retention.ms=1d -y")
+    for values in ("xy", "z"):
+        site.run(f"topic delete {site.topic} -y")
+        site.produce(values)
     site.run(f"topic delete {site.topic} -y")
-    refusal = site.run(restore, 5)
+    refusal = site.run(f"backup restore --topic {site.topic}", 5)
     assert "1 record, then 2 records, then 3 records" in refusal
     newest, middle, oldest = re.findall(r"`logctl ([^`]*)`", refusal)
     assert advised(site.run(f"{newest} -y")) == f"{middle} -y"
@@ -84,11 +86,25 @@ def test_accidental_successors_are_refused_with_commands_that_restore_all_topics
     assert site.values(site.topic) == "abcxyz"
 
 
-@pytest.mark.parametrize(("options", "code"), [("", 0), ("--config retention.ms=1d", 0), ("--partitions 2", 5)])
-def test_a_regularly_saved_successor_is_taken_unless_it_seems_auto_created(site, options, code):
-    recreate(site, "x", options)
+@pytest.mark.parametrize(("has_settings", "code"), [(False, 0), (True, 5)])
+def test_a_saved_auto_created_successor_is_refused_only_if_it_lacks_the_settings(site, has_settings, code):
+    if has_settings:
+        site.run(f"topic alter {site.topic} --config retention.ms=1d -y")
+    site.run(f"topic delete {site.topic} -y")
+    site.produce("x")
     site.save()
     assert f"--as {site.copy}" in site.restore("--dry-run", code)
+
+
+@pytest.mark.parametrize("options", ["", "--config retention.ms=1d", "--partitions 2"])
+def test_a_deliberate_successor_is_restored(site, options, tmp_path, monkeypatch):
+    site.run(f"topic alter {site.topic} --config retention.ms=1d -y")
+    restore = recreate(site, "x", options)
+    site.run(f"topic delete {site.topic} -y")
+    if options:
+        monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "without-journal"))
+    assert "not that of the earlier topic (3 records)" in site.run(f"{restore} -y")
+    assert site.values(site.topic) == "x"
 
 
 def test_a_second_replacement_does_not_warn_of_records_that_it_keeps(site):
@@ -171,11 +187,12 @@ def test_a_merged_topic_is_neither_offered_nor_merged_again(site, partition):
     restore, delete = recreate(site, options=f"--partitions {partition + 1}"), f"topic delete {site.topic} -y"
     site.produce("xy", f"-p {partition}")
     site.run(delete)
-    later, earlier = re.findall(r"`logctl ([^`]*)`", site.run(restore, 5))
-    for command in (f"{later} -y", f"{earlier} -y", delete):
+    later = f"{restore} --point {site.points()[-1]['name']} --replace -y"
+    earlier = advised(site.run(later))
+    for command in (earlier, delete):
         site.run(command)
     assert "--replace" not in site.run(restore)
-    assert "would reorder or double" in site.run(f"{later} -y", 5)
+    assert "would reorder or double" in site.run(later, 5)
     site.produce("z")
-    site.run(f"{earlier} -y")
+    site.run(earlier)
     assert (site.values(site.topic), settings(site)) == ("abcxyz", {})

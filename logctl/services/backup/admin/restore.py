@@ -130,7 +130,7 @@ class RestoreRequest(NamedTuple):
                     warnings.append(service_topic_warning(name, planner.saved["service"]))
                 else:
                     if source["base"] != self.point:
-                        refuse_accidental_successor(store, points, source, self._replace_command(session))
+                        refuse_accidental_successor(session, store, points, source, self._replace_command(session))
                     plans[name] = planner.plan(location, digest)
             except (Declined, OperationFailed, AccessDenied) as error:
                 if isinstance(error, StoreFault) and not isinstance(error, ObjectDamaged):
