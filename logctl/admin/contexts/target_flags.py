@@ -1,0 +1,22 @@
+"""Adds the flags that selected a cluster to a suggested command."""
+
+from __future__ import annotations
+
+from logctl.admin.contexts.service_kinds import KINDS
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.common.system import shell_words
+
+
+def command_for(target: ClusterTarget, command: str) -> str:
+    """Return the logctl command with the target's flags, so that the pasted command reaches the same cluster."""
+    words = shell_words.split(command)
+    given = [
+        ("-C", target.context),
+        ("-b", target.bootstrap),
+        ("--command-config", target.command_config),
+        *(("-X", pair) for pair in target.properties),
+        *((f"--{name}", url) for name, url in target.services.items() if words[1] in KINDS[name].in_remedies_of),
+    ]
+    flags = [word for flag, value in given if value for word in (flag, value)]
+    end = words.index("--") if "--" in words else len(words)
+    return shell_words.join([*words[:end], *flags, *words[end:]]) if flags else command
