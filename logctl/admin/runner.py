@@ -292,7 +292,7 @@ def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED
     from logctl.admin.changes.undo import UndoPlan
 
     record.refuse_unsettled("undone")
-    return plan_change(session, UndoPlan(record), origin._replace(undoes=record.plan_id))
+    return plan_change(session, UndoPlan(record, session.target), origin._replace(undoes=record.plan_id))
 
 
 def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:

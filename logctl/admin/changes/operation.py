@@ -15,6 +15,7 @@ from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Seve
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.errors import LogctlError, UsageError
 from logctl.security.secrets import concealed
 
@@ -159,7 +160,7 @@ class DeletionBackup(NamedTuple):
     """Adds SAVE_FIRST to the steps that delete records."""
     save: Callable[[Session, Any, RunningAction], RunningAction]
     """Saves with the value of SAVE_FIRST, and then runs the given step, unless the saving fails."""
-    restore_hint: Callable[[Sequence[Step]], str]
+    restore_hint: Callable[[Sequence[Step], ClusterTarget], str]
     """Says for the steps with SAVE_FIRST how to get the records back, for a refused undo."""
 
 

@@ -34,6 +34,7 @@ from logctl.admin.changes.state_check import (
     vanished_warnings,
 )
 from logctl.admin.changes.tier_undo import without_lower_retention
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.plugins import hooks
 from logctl.common.errors import OperationFailed, StalePlan
 from logctl.security.secrets import concealed
@@ -43,6 +44,8 @@ class UndoPlan(NamedTuple):
     """Undo what was done of a plan in the journal. For another machine's plan, see `team/review.py`."""
 
     record: JournalledPlan
+    target: ClusterTarget = ClusterTarget()
+    """The flags for the commands that a refusal suggests."""
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -95,7 +98,7 @@ class UndoPlan(NamedTuple):
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
             raise OperationFailed(
-                f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps)
+                f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps, self.target)
             )
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
         undo = Plan(
@@ -138,7 +141,8 @@ class UndoPlan(NamedTuple):
             states = standings(there, snapshot, applied=touched - due)
         except StalePlan as error:
             hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
-            raise StalePlan(error.message, _saved_hint(plan.steps[number] for number in sent) or hint) from error
+            saved_hint = _saved_hint((plan.steps[number] for number in sent), self.target)
+            raise StalePlan(error.message, saved_hint or hint) from error
         self._refuse_made_again(there, snapshot)
         begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
         untouched = ChangeState.OPEN, ChangeState.VANISHED
@@ -156,11 +160,11 @@ class UndoPlan(NamedTuple):
             raise stale(moved)
 
 
-def _saved_hint(steps: Iterable[Step]) -> str:
+def _saved_hint(steps: Iterable[Step], target: ClusterTarget) -> str:
     """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
     saved = [step for step in steps if SAVE_FIRST in step.arguments]
     backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if saved else []
-    return "; ".join(backup.restore_hint(saved) for backup in backups)
+    return "; ".join(backup.restore_hint(saved, target) for backup in backups)
 
 
 def _restorable(change: Change) -> Change:

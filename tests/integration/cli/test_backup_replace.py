@@ -107,6 +107,16 @@ def test_a_deliberate_successor_is_restored(site, options, tmp_path, monkeypatch
     assert site.values(site.topic) == "x"
 
 
+def test_the_advised_replacement_names_the_cluster(site):
+    site.run(f"topic delete {site.topic} -y")
+    site.produce("x")
+    restore, flags = f"backup restore --topic {site.topic}", f"-C site -b {site.bootstrap}"
+    for line, code in ((restore, 5), ("audit undo last", 9)):
+        assert flags in advised(site.run(f"{line} {flags} -y", code))
+    assert flags in advised(site.save(flags))
+    assert flags in advised(site.restore(f"--dry-run {flags}").partition("not that of")[2])
+
+
 def test_a_second_replacement_does_not_warn_of_records_that_it_keeps(site):
     for value in "xy":
         restore = recreate(site, value)

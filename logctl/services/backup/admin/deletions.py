@@ -17,6 +17,8 @@ from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Ste
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.closing_marker import marker_of, unmarked
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.units import size_text
 from logctl.admin.restoring.closing import (
     FAILED,
@@ -199,7 +201,7 @@ def _not_saved(error: LogctlError) -> OperationFailed:
     return OperationFailed(f"the records cannot be saved, and are not deleted: {error.message}", hint)
 
 
-def saved_hint(steps: Sequence[Step]) -> str:
+def saved_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
     """Return the commands that restore what the steps have saved: deleted topics in place, trimmed topics as copies."""
     deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps]
     point_ids = {}
@@ -212,8 +214,9 @@ def saved_hint(steps: Sequence[Step]) -> str:
         from logctl.services.backup.admin.restore_advice import replace_hint
 
         topics = " ".join(f"--topic {name}" for name in found)
-        return replace_hint(f"logctl backup restore {topics} --point {max(found.values())} --replace")
-    commands = [f"`logctl backup restore --topic {name} --point {point} --as NAME`" for name, point in found.items()]
+        return replace_hint(target, f"logctl backup restore {topics} --point {max(found.values())} --replace")
+    copies = (f"logctl backup restore --topic {name} --point {point} --as NAME" for name, point in found.items())
+    commands = [f"`{command_for(target, command)}`" for command in copies]
     if not commands:
         return "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
     return f"restore the saved records into a new topic with {listed(commands)}"

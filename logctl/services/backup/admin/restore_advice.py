@@ -8,6 +8,8 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.wording import counted
 from logctl.client.positions import Range
 from logctl.services.backup.admin.location import StoreLocation
@@ -19,6 +21,11 @@ from logctl.tier.location import url_of
 
 def replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
     """Return the command that restores exactly this source with --replace. `options`: further arguments by name."""
+    return command_for(session.target, bare_replace_command(session, store, source, **options))
+
+
+def bare_replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
+    """Return the command without the cluster's flags, as a plan stores it."""
     context, until_ms = session.connection_settings.context, source["until_ms"]
     is_default = context and context.backup_store and url_of(context.backup_store) == store["url"]
     arguments = {
@@ -34,7 +41,8 @@ def replace_command(session: Session, store: StoreLocation, source: TopicSource,
     return find("backup", "restore").command_line({name: value for name, value in arguments.items() if value})
 
 
-def replace_hint(command: str) -> str:
+def replace_hint(target: ClusterTarget, bare_command: str) -> str:
+    command = command_for(target, bare_command)
     return (
         f"to keep the topic's new records behind the restored records, stop its clients and run `{command}`; "
         "for a copy under another name, give --as NAME in place of --replace"

@@ -48,7 +48,7 @@ from logctl.services.backup.admin.replacing import (
     refuse_producers,
     save_successor,
 )
-from logctl.services.backup.admin.restore_advice import replace_command, replace_hint
+from logctl.services.backup.admin.restore_advice import bare_replace_command, replace_hint
 from logctl.services.backup.admin.restore_copy import TopicCopy
 from logctl.services.backup.admin.restore_groups import (
     existing_groups,
@@ -260,10 +260,10 @@ class _TopicRestore:
         arguments, hints = self._arguments, [error.hint]
         if isinstance(error, OtherRecords | OtherProducer):
             new_name = None if self._name == arguments["source"]["topic"] else self._name
-            command = shell_words.from_stored(arguments.get("replace_command", "")) or replace_command(
+            command = shell_words.from_stored(arguments.get("replace_command", "")) or bare_replace_command(
                 self._session, arguments["store"], arguments["source"], name=new_name
             )
-            hints = [replace_hint(command)]
+            hints = [replace_hint(self._session.target, command)]
         elif self._is_unfinished:
             hints.append("`logctl audit resume last` continues the restore")
         if self._is_unfinished:

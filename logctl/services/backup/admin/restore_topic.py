@@ -34,8 +34,8 @@ from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.admin.replacing import refuse_producers
 from logctl.services.backup.admin.restore_advice import (
+    bare_replace_command,
     in_place_warnings,
-    replace_command,
     replace_hint,
     replacement_sentence,
 )
@@ -106,7 +106,7 @@ class TopicPlanner:
             self._refuse_trimmed(existing)
             self._refuse_other_settings(existing)
             return Plan(f"restore topic {name}", notes=(f"topic {name} was already restored, and is left as it is",))
-        command = replace_command(session, location, self._source, **self._options.command_arguments())
+        command = bare_replace_command(session, location, self._source, **self._options.command_arguments())
         state = self._checked_state(existing, command) if existing else None
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
         readers = self._readers() if is_taken_over else {}
@@ -249,7 +249,7 @@ class TopicPlanner:
         ]
         state = target_state(self._session, topic, partitions, content.start_offsets)
         if state is TargetState.USED and not self._replaces:
-            raise used_topic(topic, content.partition_count, replace_hint(command))
+            raise used_topic(topic, content.partition_count, replace_hint(self._session.target, command))
         if state is TargetState.ALIKE:
             self._refuse_other_settings(topic)
             unless = ", unless they differ" if self._replaces else ""
