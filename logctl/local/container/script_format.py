@@ -44,7 +44,12 @@ class ScriptFormat:
         """
         credentials = [parse_credential(text) for text in scram_arguments]
         messages = self._format_for_variables(voters, credentials) if self._is_scripts_file else []
-        if joins and not Settings.of(self._entries).voters:
+        if joins and Settings.of(self._entries).voters:
+            messages.append(
+                "--no-initial-controllers: controller.quorum.voters is set, so a majority of these voters can start a "
+                "new cluster; after a lost disk, format with `logctl node format --no-initial-controllers`"
+            )
+        elif joins:
             voters = JOINING
         return messages + format_node(self._entries, self.cluster_id, voters, credentials=credentials)
 
