@@ -70,7 +70,8 @@ def preview_mutations(bootstrap, entries, random):
         for _ in range(MUTATIONS):
             read = [admitted(entry, cluster_id) for entry in mutated(turn(*entries), random)]
             kept += filter(None, read)
-            for record in read_history(SimpleNamespace(entries=read.copy, is_running=lambda _: False)).records:
+            journal = SimpleNamespace(entries=read.copy, is_running=lambda _: False, closed_ids=())
+            for record in read_history(journal).records:
                 plan_text(shown(record), as_table).encode()
                 for take_over in (plan_resume, plan_undo):
                     with suppress(LogctlError):
