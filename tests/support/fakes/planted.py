@@ -174,7 +174,7 @@ def does_not_sync_snapshots(patch: pytest.MonkeyPatch) -> None:
 BUGS: dict[Plant, int] = {
     answers_before_the_flush: 0,
     answers_before_the_metadata_is_committed: 12,
-    checkpoints_ahead_of_the_flush: 32,
+    checkpoints_ahead_of_the_flush: 8,
     truncates_to_the_checkpointed_high_watermark: 0,
     does_not_record_producer_ids: 0,
     does_not_sync_names: 0,
@@ -187,6 +187,6 @@ BUGS: dict[Plant, int] = {
     serves_unflushed_records: 0,
     ignores_a_failed_flush: 8,
     recovers_without_checksums: 20,
-    reverts_a_corrected_response: 5,
+    reverts_a_corrected_response: 13,
 }
 """Each bug, with the first seed in which it is looked for."""
