@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -17,18 +18,15 @@ def open_descriptor(path: str | Path, flags: int, mode: int = 0o600, *, follow_l
     On Windows, a new file gets a private access list if `mode` admits only the owner. Symbolic links are always
     followed there; creating a link needs a privilege.
     """
-    if sys.platform != "win32":
-        return os.open(path, flags if follow_links else flags | os.O_NOFOLLOW, mode)
-    if flags & os.O_CREAT and not mode & 0o077 and not os.path.exists(path):
-        from logctl.common.system.windows_api import create_private_file
+    if sys.platform == "win32":
+        if flags & os.O_CREAT and not mode & 0o077 and not os.path.exists(path):
+            from logctl.common.system.windows_api import create_private_file
 
-        try:
-            create_private_file(os.fspath(path))
-        except FileExistsError:
-            pass
-        else:
-            flags &= ~os.O_EXCL
-    return os.open(path, flags | os.O_BINARY, mode)
+            with suppress(FileExistsError):
+                create_private_file(os.fspath(path))
+                flags &= ~os.O_EXCL
+        return os.open(path, flags | os.O_BINARY, mode)
+    return os.open(path, flags if follow_links else flags | os.O_NOFOLLOW, mode)
 
 
 def replace_file(source: Path, target: Path) -> None:

@@ -14,8 +14,6 @@ from logctl.common.system.files import open_descriptor
 
 if sys.platform == "win32":
     from logctl.common.system.windows_api import try_lock_byte
-else:
-    import fcntl
 
 _LOCKED_BYTE: Final = 1 << 40
 """Windows lets no other process read a locked byte, so the byte lies far beyond the end of the file."""
@@ -26,6 +24,8 @@ def try_lock(descriptor: int, *, shared: bool = False) -> bool:
     """Lock a file without waiting, and return whether that was possible. Raises OSError."""
     if sys.platform == "win32":
         return try_lock_byte(descriptor, _LOCKED_BYTE, shared=shared)
+    import fcntl
+
     with suppress(BlockingIOError):
         fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
         return True
@@ -38,6 +38,8 @@ def wait_for_lock(descriptor: int) -> None:
         while not try_lock(descriptor):  # Ctrl-C would not interrupt a waiting LockFileEx
             time.sleep(_RETRY_S)
     else:
+        import fcntl
+
         fcntl.flock(descriptor, fcntl.LOCK_EX)
 
 
