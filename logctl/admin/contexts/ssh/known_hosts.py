@@ -20,7 +20,7 @@ from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.patterns import matches
 from logctl.common.system import shell_words
-from logctl.common.system.private_folders import make_private_folder
+from logctl.common.system.private_folders import make_private_folder, open_private
 
 _SSH_PORT: Final = 22
 SYSTEM_FILE: Final = Path("/etc/ssh/ssh_known_hosts")
@@ -105,7 +105,7 @@ class KnownHosts:
         line = f"{_name(host, port)} {key.kind} {base64.b64encode(key.data).decode()}\n".encode()
         try:
             make_private_folder(self.own.parent)
-            with open(self.own, "a+b", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+            with open(self.own, "a+b", opener=open_private) as file:
                 file.seek(max(0, file.tell() - 1))
                 file.write(line if file.read() in (b"", b"\n") else b"\n" + line)
         except OSError as error:
