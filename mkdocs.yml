@@ -74,6 +74,7 @@ nav:
       - reference/python.md
       - reference/guarantees.md
       - reference/limits.md
+      - reference/systems.md
       - reference/earlier-releases.md
       - reference/rights.md
       - reference/performance.md
