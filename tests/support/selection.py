@@ -31,6 +31,7 @@ PROCESS_FOLDERS: Final = ("tests/integration/", "tests/interop/")
 LONGEST_FILES: Final = (
     "tests/interop/admin/remote/test_site_under_traffic.py",
     "tests/interop/services/mirror/test_migration.py",
+    "tests/interop/windows/test_wine.py",
 )
 """These take minutes in one worker. They start first, so that the other workers do not wait for them at the end."""
 MAX_WORKERS: Final = 12
