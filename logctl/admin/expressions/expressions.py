@@ -36,6 +36,10 @@ class FaultyExpression(OperationFailed):
     """An expression that fails whatever the state of the cluster is."""
 
 
+class CelNotInstalled(UsageError):
+    """This installation lacks the package that evaluates expressions. The expression itself may be valid."""
+
+
 class Expression(NamedTuple):
     """A compiled expression. `names`: the variables that it reads. `where`: FILE:LINE:COLUMN."""
 
@@ -119,8 +123,10 @@ def _cel() -> Any:
         found = package and PathFinder.find_spec("cel.cel", package.submodule_search_locations)
         if not found or found.loader is None:
             name = "common-expression-language"
-            message = f"playbooks need the Python package {name}, which is not installed"
-            raise UsageError(message, f"run: {install_command(name)}")
+            raise CelNotInstalled(
+                f"this installation cannot check conditions or evaluate expressions without the Python package {name}",
+                f"use logctl's container image, or add the package, which needs Rust on musl: {install_command(name)}",
+            )
         module = module_from_spec(found)
         found.loader.exec_module(module)
         sys.modules["cel.cel"] = module

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from difflib import get_close_matches
 from typing import Any, Final, NoReturn
 
+from logctl.admin.expressions.expressions import CelNotInstalled
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.common.files import yaml_text
@@ -46,7 +47,7 @@ class FaultList:
         """A fault inside is kept, and ends only what is inside."""
         try:
             yield
-        except InvalidPlaybook:
+        except (InvalidPlaybook, CelNotInstalled):
             raise
         except UsageError as fault:
             self.faults.append(fault)
@@ -77,6 +78,8 @@ class PlaybookField:
         """Add the field's position to a UsageError that is raised inside."""
         try:
             yield
+        except CelNotInstalled as error:
+            raise CelNotInstalled(f"{self.where}: {error.message}", error.hint) from None
         except UsageError as error:
             self.refuse(error.message, error.hint)
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.expressions.comparisons import check_comparisons
-from logctl.admin.expressions.expressions import Expression, FaultyExpression, expression
+from logctl.admin.expressions.expressions import CelNotInstalled, Expression, FaultyExpression, expression
 from logctl.admin.expressions.shapes import ANY_KEY, shape_of_value
 from logctl.admin.listings.setting_values import readable_value
 from logctl.common.errors import LogctlError, UsageError
@@ -60,6 +60,8 @@ class TopicCondition(NamedTuple):
             clauses = _clauses(self.require.text)
             if before and self._is_broken(before) and all(_is_no_worse(clause, before, after) for clause in clauses):
                 return ""
+        except CelNotInstalled as error:
+            return f"may break a rule, and {error.message} ({error.hint})"
         except UsageError as error:
             return f"cannot be checked until the rule is corrected ({error.message}; {error.hint})"
         except LogctlError as error:
@@ -94,14 +96,14 @@ class TopicCondition(NamedTuple):
 
 def checked_expression(text: str) -> Expression:
     """Compile a condition, and try each clause on a sample topic. Raises UsageError or FaultyExpression."""
-    compiled = expression(text, "CEL")
     hint = f"a rule reads the variable topic, with the fields {', '.join(_FIELDS)}"
-    for name in sorted(compiled.names - {"topic"}):
-        raise UsageError(f"there is no variable {name}", hint)
     tokens = _TOKEN.findall(text)
     for owner, dot, field in zip(tokens, tokens[1:], tokens[2:], strict=False):
         if (owner, dot) == ("topic", ".") and field not in _FIELDS:
             raise UsageError(f"a topic has no field {field}", hint)
+    compiled = expression(text, "CEL")
+    for name in sorted(compiled.names - {"topic"}):
+        raise UsageError(f"there is no variable {name}", hint)
     quoted = (token[1:-1] for token in tokens if token[0] in "'\"")
     sample = dict.fromkeys((*quoted, *_SETTING_FIELDS.values()), "1") | _SAMPLE
     for clause in _clauses(text):

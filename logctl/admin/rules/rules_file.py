@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, read_documents
-from logctl.admin.expressions.expressions import Expression
+from logctl.admin.expressions.expressions import CelNotInstalled, Expression
 from logctl.admin.rules.affected import PROTECTABLE_KINDS
 from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
 from logctl.common.errors import LogctlError, UsageError
@@ -43,7 +43,8 @@ def read_rules(path: str, *, checks_types: bool = False) -> SiteRules:
     """Read and check all documents of the file. Raises UsageError with the line and the field.
 
     Without `checks_types`, a condition that compares unlike types is accepted here and refuses only the changes that
-    it has to judge. A file that earlier releases accepted thus does not block unrelated commands."""
+    it has to judge. A file that earlier releases accepted thus does not block unrelated commands. The same holds for
+    every condition in an installation that cannot evaluate CEL."""
     return rules_in(read_documents(path), path, checks_types=checks_types)
 
 
@@ -98,6 +99,8 @@ def _expression(value: Value, checks_types: bool) -> Expression:
         if checks_types:
             check_rule_types(condition)
     except LogctlError as error:
+        if isinstance(error, CelNotInstalled) and not checks_types:
+            return Expression(text, frozenset({"topic"}))
         raise value.wrong(error.message, error.hint) from None
     return condition
 
