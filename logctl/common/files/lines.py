@@ -41,7 +41,10 @@ class Payloads:
     def _first(self, piece: bytes) -> bytes:
         mark, encoding = encoding_of(piece)
         if mark and encoding == "utf-8":
-            self._warn(f"{self._source} begins with a byte order mark, which is sent as part of the first record")
+            self._warn(
+                f"{self._source} begins with a byte order mark, which is sent as part of the first record; to leave "
+                "the mark out, save the input as UTF-8 without BOM (in PowerShell 7: Set-Content -Encoding utf8NoBOM)"
+            )
         elif mark and b"\0" in piece:
             self._warn(f"{self._source} is text in {encoding[:6].upper()}; its lines are sent as UTF-8")
             return self._begin_text(piece)

@@ -26,7 +26,10 @@ def test_lines_end_with_a_line_feed_or_a_return_or_both(data: bytes, piece_bytes
 def test_a_byte_order_mark_is_part_of_a_payload_and_warned_about() -> None:
     warnings: list[str] = []
     assert fed(Payloads("a.txt", warnings.append), b"\xef\xbb\xbfa\r\nb") == b"\xef\xbb\xbfa\nb"
-    assert warnings == ["a.txt begins with a byte order mark, which is sent as part of the first record"]
+    assert warnings == [
+        "a.txt begins with a byte order mark, which is sent as part of the first record; to leave the mark out, save "
+        "the input as UTF-8 without BOM (in PowerShell 7: Set-Content -Encoding utf8NoBOM)"
+    ]
 
 
 def test_payloads_in_utf_16_become_utf_8_but_bytes_that_look_like_its_mark_stay() -> None:
