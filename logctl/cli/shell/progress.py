@@ -77,8 +77,10 @@ class Account(ChangeAccount):
             how_far = progress_text(self._under_way)
             output.note(f"step '{self._sentence}' keeps running in the cluster after the interruption: {how_far}")
         _list("changes accepted by the cluster, but not verified before the command was interrupted", sent)
-        if any(resource.kind == "records" for resource in self._step_resources):  # a restore makes many requests
-            _list("begun, but not finished", [resource for resource in rest if resource in self._step_resources])
+        is_restore = any(resource.kind == "records" for resource in self._step_resources)  # makes many requests
+        if is_restore or self._under_way is not None:
+            heading = "begun, but not finished" if is_restore else "in the unfinished step"
+            _list(heading, [resource for resource in rest if resource in self._step_resources])
             rest = [resource for resource in rest if resource not in self._step_resources]
         _list("not changed by the interrupted command, or outcome unknown (request not answered yet)", rest)
         if self.plan_id is not None:

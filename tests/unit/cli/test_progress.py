@@ -72,6 +72,8 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     how_far = "6 of 12 partitions done, 3.0 MiB of 8.0 MiB, about 1 min 30 s left"
     said = capsys.readouterr().err
     assert f"step 'paint a red' keeps running in the cluster after the interruption: {how_far}\n" in said
+    assert "  in the unfinished step: toy a\n" in said
+    assert "(request not answered yet): toy b\n" in said
     assert "hint: continue the unfinished change with `logctl audit resume p1`" in said
     with events:
         wait_for_progress(capsys, f"step 1 of 2: {how_far}; paint a red (0 s)\n")
