@@ -64,5 +64,3 @@ jobs:
 
   newest-python:
     uses: ./.github/workflows/newest.yml
-    with:
-      constraints: .ci/constraints.txt

@@ -1,14 +1,10 @@
-# The quick set on the newest Python. The weekly run has no constraints, because users get the newest dependencies.
+# The quick set on the newest Python. It has no constraints, whose versions may have no wheels for that Python.
 name: Newest versions
 
 on:
   schedule:
     - cron: "17 4 * * 1"
   workflow_call:
-    inputs:
-      constraints:
-        type: string
-        required: true
 
 permissions:
   contents: read
@@ -26,5 +22,3 @@ jobs:
           python-version: 3.x
           check-latest: true
       - run: python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/pytest
-        env:
-          PIP_CONSTRAINT: ${{ inputs.constraints }}
