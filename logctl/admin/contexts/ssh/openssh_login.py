@@ -48,6 +48,7 @@ _OPTIONS: Final = (
     "ClearAllForwardings=yes", "ControlPersist=no", "ForwardAgent=no", "ForwardX11=no", "LogLevel=INFO",
     "PermitLocalCommand=no", "RequestTTY=no", "ServerAliveCountMax=2", "UpdateHostKeys=no", "VisualHostKey=no",
 )  # fmt: skip
+_KEY_FACTS: Final = re.compile(r"The fingerprint for .*\s+[^\s.]+|Offending .*\d|Host key for \S+ has changed")
 _AFTER_QUESTION_S: Final = 60.0
 """The time to confirm a second factor on another device."""
 _END_S: Final = 2.0
@@ -149,9 +150,11 @@ class OpenSshLogin:
         reason = last_lines(re.sub(r"(?m)^.*UNKNOWN port 65535\s*$", "", log)) or "the connection was closed"
         if re.search("host key verification failed", log, re.IGNORECASE):
             if re.search("HAS CHANGED|REVOKED|revoked", log):
+                facts = "; ".join(_KEY_FACTS.findall(log)) or reason
                 return HostKeyChanged(
-                    f"{host.name}: the SSH host key has changed or is revoked: {reason}",
-                    f"an attacker may be intercepting the connection; `{command}` shows the key's fingerprint",
+                    f"{host.name}: the SSH host key has changed or is revoked: {' '.join(facts.split())}",
+                    "an attacker may be intercepting the connection. If the machine was reinstalled, compare the "
+                    f"fingerprint at its console; `{command}` shows how to remove the old key",
                 )
             return HostKeyUnknown(
                 f"{host.name}: the SSH host key is not known: {reason}",
@@ -173,6 +176,8 @@ def _command(hops: Sequence[Hop], *role: str) -> list[str]:
     if configured.checks_strictly:
         options.append("StrictHostKeyChecking=yes")
         known_hosts.append(os.path.expanduser("~/.ssh/known_hosts"))  # where `logctl node ssh-check` records keys
+    else:  # with `no`, a master would log in and open channels although the key has changed
+        options.append("StrictHostKeyChecking=accept-new")
     if known_hosts:
         options.append(f"UserKnownHostsFile={' '.join(map(_quoted, dict.fromkeys(known_hosts)))}")
     if configured.forks:  # ssh before 8.7 refuses the option

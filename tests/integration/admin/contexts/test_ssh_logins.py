@@ -197,6 +197,16 @@ def test_a_login_without_an_answer_ends_with_its_proxy_command(configure, tmp_pa
     wait_until(lambda: not commands_naming(tmp_path), "the end of ssh")
 
 
+@pytest.mark.parametrize("way", ["", JUMP])
+@pytest.mark.parametrize("checking", ["yes", "no"])
+def test_a_changed_host_key_is_refused_with_its_fingerprint(configure, server, way, checking):
+    configure(f"{way}\n{KEY}\nHostKeyAlias changed\nStrictHostKeyChecking {checking}")
+    with pytest.raises(HostKeyChanged, match="known_hosts:3") as raised:
+        log_in()
+    assert paramiko.PKey.from_path(server.host_key).fingerprint in raised.value.message
+    assert "ssh-keygen" not in raised.value.message
+
+
 CLIENT = """
 import signal, sys
 from logctl.admin.contexts.contexts import Context
