@@ -39,11 +39,17 @@ _GUARD: Final = """
 trap '' INT QUIT
 folder=$1; shift
 exec 3<&0 </dev/null
-end() { kill -s TERM -- -$$ || kill $$; }
-{ trap '' HUP TERM; read -r line <&3; end; rm -rf "$folder"; end; } 2>/dev/null &
+{
+    trap '' HUP TERM
+    read -r line <&3
+    for turn in 1 2 3 4 5; do kill $$ || break; sleep 0.2; done
+    kill -s TERM -- -$$
+    rm -rf "$folder"
+} 2>/dev/null &
 exec "$@" 3<&-
 """
-"""The signal is sent twice, because ssh can overlook a signal that arrives just before it waits for its sockets."""
+"""ssh must disconnect before its proxy ends, or the user's master on a jump host keeps the channel open. The signal is
+repeated, because ssh can overlook a signal that arrives just before it waits for its sockets."""
 _OPTIONS: Final = (
     "ClearAllForwardings=yes", "ControlPersist=no", "ForwardAgent=no", "ForwardX11=no", "LogLevel=INFO",
     "PermitLocalCommand=no", "RequestTTY=no", "ServerAliveCountMax=2", "UpdateHostKeys=no", "VisualHostKey=no",

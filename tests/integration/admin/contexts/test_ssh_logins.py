@@ -8,7 +8,7 @@ import socket
 import subprocess
 import sys
 import threading
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -132,18 +132,36 @@ def test_the_configuration_can_trust_an_unrecorded_host_key(configure, tmp_path,
     assert_carries(log_in())
 
 
-def test_a_running_master_is_used_and_left_running(configure, server, tmp_path):
+@contextmanager
+def running_master(configure, server, name, key, text=""):
     with TemporaryDirectory(dir="/tmp") as short:
-        configure(f"ControlPath {short}/%C")
-        options = ["-F", tmp_path / ".ssh/config", "-i", server.key, f"-oUserKnownHostsFile={server.known_hosts}"]
-        with subprocess.Popen(["ssh", *options, "-MN", "bastion"]) as master:
+        configure(f"{text}\nControlPath {short}/%C")
+        ssh = ["ssh", "-F", Path.home() / ".ssh/config", "-i", key, f"-oUserKnownHostsFile={server.known_hosts}"]
+        with subprocess.Popen([*ssh, "-MN", name]) as master:
             try:
-                wait_until(lambda: subprocess.call(["ssh", *options, "-Ocheck", "bastion"]) == 0, "the master")
-                for _ in range(2):
-                    assert_carries(log_in())
-                    close_tunnels()
+                wait_until(lambda: subprocess.call([*ssh, "-Ocheck", name]) == 0, "the master")
+                yield
             finally:
                 master.kill()
+
+
+def test_a_running_master_is_used_and_left_running(configure, server):
+    with running_master(configure, server, "bastion", server.key):
+        for _ in range(2):
+            assert_carries(log_in())
+            close_tunnels()
+
+
+def test_ssh_disconnects_through_the_master_of_a_jump_host(configure, server):
+    def disconnections():
+        return (server.folder / "sshd.log").read_text().count("disconnected by user")
+
+    with running_master(configure, server, "outer", server.key, f"{JUMP}\n{KEY}"):
+        before = disconnections()
+        for _ in range(5):
+            log_in()
+            close_tunnels()
+        wait_until(lambda: disconnections() >= before + 5, "the end of each login", 10)
 
 
 @pytest.mark.usefixtures("each_client")
