@@ -114,6 +114,8 @@ class OpenSshLogin:
             return channel
         if "administratively prohibited" in last_lines(self._log(), 1):
             raise connection.forwarding_forbidden(self._host, host, port)
+        if self._log_path == Path(os.devnull):  # the user's master gives the reason only in its own log
+            raise ConnectionError(f"either the SSH host forbids forwarding, or {connection.REFUSED_THERE}")
         raise ConnectionError(connection.REFUSED_THERE)
 
     def close(self) -> None:

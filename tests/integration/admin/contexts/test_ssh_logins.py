@@ -225,6 +225,13 @@ def test_a_changed_host_key_is_refused_with_its_fingerprint(configure, server, w
     assert "ssh-keygen" not in raised.value.message
 
 
+def test_a_refusal_by_a_running_master_names_forwarding_as_a_cause(configure, server):
+    with running_master(configure, server, "bastion", server.folder / "restricted"):
+        route = log_in()
+        with pytest.raises(ConnectionError, match="forbids forwarding"):
+            assert_carries(route)
+
+
 CLIENT = """
 import signal, sys
 from logctl.admin.contexts.contexts import Context
