@@ -115,15 +115,16 @@ def other_home() -> str | None:
 @lru_cache(maxsize=1024)
 def _resolved(command: tuple[str, ...], destination: SshDestination, stamp: tuple[str, int]) -> SshHost | str:
     """Run `ssh -G`. `stamp` is the file's path and time, so that a changed file is read again."""
-    import subprocess
+    from subprocess import DEVNULL, PIPE, run
     from tempfile import TemporaryFile
 
     from logctl.admin.wording import last_lines
+    from logctl.common.system.ssh_support import ssh_environment
 
     words = [*command, "-G", "-T", *destination.options, "--", destination.name]
     try:
         with TemporaryFile() as errors:  # a daemon that `Match exec` starts would keep a pipe open
-            done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, check=False)
+            done = run(words, stdin=DEVNULL, stdout=PIPE, stderr=errors, env=ssh_environment(), check=False)
             errors.seek(0)
             if done.returncode:
                 return f"ssh says: {last_lines(errors.read().decode(errors='replace'))}"

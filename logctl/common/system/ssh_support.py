@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -11,6 +12,18 @@ from typing import Final
 
 HAS_UNIX_SOCKETS: Final = sys.platform != "win32"
 """Without Unix sockets, OpenSSH has no ControlMaster, and its agent listens on a named pipe."""
+
+
+def usable_shell() -> str:
+    """Return $SHELL, or /bin/sh if $SHELL runs no commands, as for a service account."""
+    shell = os.environ.get("SHELL", "")
+    return (os.path.basename(shell) not in ("nologin", "false", "true") and shutil.which(shell)) or "/bin/sh"
+
+
+def ssh_environment() -> dict[str, str]:
+    """Return the environment for ssh, which runs proxies and conditions with $SHELL."""
+    return dict(os.environ) if sys.platform == "win32" else {**os.environ, "SHELL": usable_shell()}
+
 
 if sys.platform == "win32":
 
@@ -61,4 +74,4 @@ else:
 
     def proxy_arguments(line: str) -> str | list[str]:
         """Return the argument of `Popen` that starts a ProxyCommand as ssh does."""
-        return [os.environ.get("SHELL") or "/bin/sh", "-c", f"exec {line}"]
+        return [usable_shell(), "-c", f"exec {line}"]

@@ -12,7 +12,7 @@ from typing import Final
 
 from logctl.admin.contexts.ssh.connection import AskSecret
 from logctl.common.errors import AccessDenied, UsageError
-from logctl.common.system.ssh_support import unix_socket
+from logctl.common.system.ssh_support import ssh_environment, unix_socket
 
 _PROGRAM: Final = """
 import os, socket, sys
@@ -66,7 +66,7 @@ class Askpass:
         line = shlex.join([sys.executable, "-I", "-S", "-c", _PROGRAM, address])
         program.write_bytes(os.fsencode(f'#!/bin/sh\nexec {line} "$@" 2>/dev/null\n'))
         program.chmod(0o700)
-        self.environment = {"DISPLAY": "", **os.environ}  # before 8.4, ssh runs the program only with a DISPLAY
+        self.environment = {"DISPLAY": "", **ssh_environment()}  # before 8.4, ssh asks only with a DISPLAY
         if not (os.environ.get("SSH_ASKPASS") and os.environ.get("SSH_ASKPASS_REQUIRE") in ("force", "prefer")):
             self.environment |= {"SSH_ASKPASS": str(program), "SSH_ASKPASS_REQUIRE": "force"}
         self._listener = unix_socket()

@@ -232,6 +232,13 @@ def test_a_refusal_by_a_running_master_names_forwarding_as_a_cause(configure, se
             assert_carries(route)
 
 
+@pytest.mark.parametrize("shell", ["/usr/sbin/nologin", "/missing"])
+def test_an_account_without_a_shell_has_jump_hosts_and_conditions(configure, monkeypatch, shell):
+    monkeypatch.setenv("SHELL", shell)
+    configure(f"{JUMP}\nMatch exec true\n{KEY}")
+    assert_carries(log_in())
+
+
 CLIENT = """
 import signal, sys
 from logctl.admin.contexts.contexts import Context
