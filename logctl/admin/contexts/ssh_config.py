@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
+from itertools import takewhile
 from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
@@ -24,7 +26,7 @@ _ONLY_IN_OPENSSH: Final = (
     "KnownHostsCommand", "LocalForward", "PKCS11Provider", "RemoteCommand", "RemoteForward", "RevokedHostKeys",
     "SetEnv",
 )  # fmt: skip
-_PLAIN_MATCH: Final = re.compile(r"all|(!?(host|originalhost|user|localuser)\s+\S+(\s+|$))+")
+_MAX_INCLUDE_DEPTH: Final = 16
 
 
 class SshDestination(NamedTuple):
@@ -78,7 +80,7 @@ def ssh_host(destination: SshDestination) -> SshHost:
     if isinstance(found, SshHost):
         return found
     try:
-        return _host(destination, _plain_settings(path, destination))
+        return _host(destination, _PlainConfig(path, destination).settings())
     except (OSError, ValueError) as error:
         raise UsageError(
             f"{_FILE} cannot be applied to host {destination.name}: {error}; {found}",
@@ -137,22 +139,100 @@ def _resolved(command: tuple[str, ...], destination: SshDestination, stamp: tupl
     return _host(destination, settings)
 
 
-def _plain_settings(path: str, destination: SshDestination) -> SshSettings:
-    """Read the file with paramiko. Raises OSError, and ValueError also for a line that paramiko would misread."""
-    from paramiko import SSHConfig, SSHException
+class _PlainConfig:
+    """The configuration as paramiko reads it. `Include` and `Match exec` are resolved here, because paramiko ignores
+    the former and gives logctl's stdin to the latter."""
 
-    lines = [f"{name} {value}" for name, value in (("User", destination.user), ("Port", destination.port)) if value]
-    text = read_file(path, SCRIPT_MAX_BYTES).decode("utf-8-sig")
-    for name, written in re.findall(r"(?m)^[ \t]*(\w+)[ \t=]*([^\r\n]*)", text):
-        value = written if name.lower() == "proxycommand" or '"' in written else re.sub(r"\s+(#.*)?$", "", written)
-        if name.lower() == "include" or (name.lower() == "match" and not _PLAIN_MATCH.fullmatch(value)):
-            raise ValueError(f"only OpenSSH can follow the line `{name} {value}`")
-        lines.append(f"{name} {value}")
-    try:
-        found = SSHConfig.from_text("\n".join(lines)).lookup(destination.name)
-    except (SSHException, KeyError) as error:
-        raise ValueError(f"an option is missing or wrong: {error}") from None
-    return {name: value if isinstance(value, list) else [value or "none"] for name, value in found.items()}
+    def __init__(self, path: str, destination: SshDestination) -> None:
+        """Read the file. Raises OSError, and ValueError also for a line that paramiko would misread."""
+        self._destination = destination
+        self._folder = os.path.dirname(path)
+        given = {"User": destination.user, "Port": destination.port}
+        self._lines = [f"{name} {value}" for name, value in given.items() if value]
+        self._read(path, "Host *", 0)
+
+    def settings(self, *more_lines: str) -> SshSettings:
+        """Return the machine's settings from the lines read so far. Raises ValueError."""
+        from paramiko import SSHConfig, SSHException
+
+        try:
+            found = SSHConfig.from_text("\n".join([*self._lines, *more_lines])).lookup(self._destination.name)
+        except (SSHException, KeyError) as error:
+            raise ValueError(f"an option is missing or wrong: {error}") from None
+        return {name: value if isinstance(value, list) else [value or "none"] for name, value in found.items()}
+
+    def _read(self, path: str, section: str, depth: int) -> None:
+        if depth > _MAX_INCLUDE_DEPTH:
+            return
+        text = read_file(path, SCRIPT_MAX_BYTES).decode("utf-8-sig")
+        for keyword, written in re.findall(r"(?m)^[ \t]*(\w+)[ \t=]*([^\r\n]*)", text):
+            name = keyword.lower()
+            value = written if name == "proxycommand" or '"' in written else re.sub(r"\s+(#.*)?$", "", written)
+            if name in ("host", "match"):
+                section = self._match_line(value) if name == "match" else f"Host {value}"
+                self._lines.append(section)
+            elif name != "include":
+                self._lines.append(f"{name} {value}")
+            elif self._applies(section):
+                for included in self._files(value):
+                    self._read(included, section, depth + 1)
+                    self._lines.append(section)
+
+    def _files(self, patterns: str) -> list[str]:
+        from glob import glob
+
+        found = (sorted(glob(os.path.expanduser(pattern), root_dir=self._folder)) for pattern in _words(patterns))
+        return [os.path.join(self._folder, name) for names in found for name in names]
+
+    def _applies(self, section: str) -> bool:
+        return "applies" in self.settings(section, "Applies yes")
+
+    def _match_line(self, criteria: str) -> str:
+        """Return the `Match` line with its `exec` criteria decided."""
+        line, words = "Match host *", iter(_words(criteria))
+        for word in map(str.lower, words):
+            criterion = word.removeprefix("!")
+            if criterion in ("canonical", "final"):
+                line += f" {word}"
+            elif criterion in ("host", "originalhost", "user", "localuser") and (patterns := next(words, "")):
+                line += f" {word} {shlex.quote(patterns)}"
+            elif criterion == "exec" and (command := next(words, "")):
+                if not self._applies(line) or self._succeeds(command) == word.startswith("!"):
+                    return "Host !*"
+            elif word != "all":
+                raise ValueError(f"only OpenSSH can follow the line `Match {criteria}`")
+        return line
+
+    def _succeeds(self, command: str) -> bool:
+        from logctl.common.system.ssh_support import condition_holds, proxy_word
+
+        tokens = _tokens(self._destination, {name: found[0] for name, found in self.settings().items()})
+        return condition_holds(_expanded(command, {token: proxy_word(value) for token, value in tokens.items()}))
+
+
+def _words(text: str) -> list[str]:
+    """Split a value up to its comment. As in ssh, a backslash before a letter stays, as in a path of Windows."""
+    words = shlex.split(re.sub(r"""(\\[\\"' ])|\\""", lambda escape: escape[1] or r"\\", text))
+    return list(takewhile(lambda word: not word.startswith("#"), words))
+
+
+def _tokens(destination: SshDestination, values: Mapping[str, str]) -> dict[str, str]:
+    """Return the values of %h and the other tokens."""
+    from socket import gethostname
+
+    name = destination.name
+    host = values.get("hostname", name)
+    return {
+        "h": name if host == name.lower() else host,  # listeners keep the inventory's spelling
+        "p": values.get("port", str(SSH_PORT)),
+        "n": name,
+        "k": values.get("hostkeyalias") or name,
+        "r": values.get("user") or _local_user(),
+        "u": _local_user(),
+        "d": os.path.expanduser("~"),
+        "l": gethostname(),
+        "L": gethostname().partition(".")[0],
+    }
 
 
 def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
@@ -160,11 +240,8 @@ def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
     from logctl.common.system.ssh_support import proxy_word
 
     values = {name: found[0] for name, found in settings.items() if found[0].lower() != "none"}
-    host = values.get("hostname", destination.name)
-    host = destination.name if host == destination.name.lower() else host  # listeners keep the inventory's spelling
-    port, user, alias = int(values.get("port", SSH_PORT)), values.get("user"), values.get("hostkeyalias", "")
-    tokens = {"h": host, "p": str(port), "n": destination.name, "k": alias or destination.name}
-    tokens |= {"r": user or _local_user(), "u": _local_user(), "d": os.path.expanduser("~")}
+    tokens = _tokens(destination, values)
+    host, port, user, alias = tokens["h"], int(tokens["p"]), values.get("user"), values.get("hostkeyalias", "")
 
     def path(text: str) -> str:
         return os.path.expanduser(os.path.expandvars(_expanded(text, tokens)))
