@@ -69,6 +69,7 @@ class SshHost(NamedTuple):
     """Those of UserKnownHostsFile, which only a tunnel reads."""
     checks_strictly: bool = True
     forks: bool = False
+    connect_timeout_s: int = 0
 
 
 def ssh_host(destination: SshDestination) -> SshHost:
@@ -270,7 +271,8 @@ def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
     forks = values.get("forkafterauthentication") == "yes"
     identities = tuple(map(path, settings.get("identityfile", ())))
     jump = _expanded(jump, tokens).replace("ssh://", "")
-    return SshHost(host, port, user, identities, jump or None, options, known_hosts, is_strict, forks)
+    timeout_s = int(seconds) if (seconds := values.get("connecttimeout", "")).isdecimal() else 0
+    return SshHost(host, port, user, identities, jump or None, options, known_hosts, is_strict, forks, timeout_s)
 
 
 def _expanded(text: str, tokens: Mapping[str, str]) -> str:

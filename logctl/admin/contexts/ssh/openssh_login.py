@@ -17,6 +17,7 @@ import shlex
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Sequence
@@ -55,6 +56,10 @@ _OPTIONS: Final = (
     "PermitLocalCommand=no", "RequestTTY=no", "ServerAliveCountMax=2", "UpdateHostKeys=no", "VisualHostKey=no",
 )  # fmt: skip
 _KEY_FACTS: Final = re.compile(r"The fingerprint for .*\s+[^\s.]+|Offending .*\d|Host key for \S+ has changed")
+LOGIN_TIMEOUT_S: Final = 30.0
+"""The default of `--timeout`. A shorter timeout is the caller's choice, which only a question extends."""
+_IN_BROWSER_S: Final = 120.0
+_SLOW_S: Final = 2.0
 _AFTER_QUESTION_S: Final = 60.0
 """The time to confirm a second factor on another device."""
 _END_S: Final = 2.0
@@ -138,15 +143,29 @@ class OpenSshLogin:
                 start_new_session=not proxy_may_prompt,
             )
         resources.callback(_end, process)
-        started_s = time.monotonic()
-        while not os.path.exists(self._control_path):
-            if askpass.serve():
-                started_s, timeout_s = time.monotonic(), _AFTER_QUESTION_S
-            elif process.poll() is not None:
-                raise self._failure(self._log(), askpass.key_error)
-            elif time.monotonic() - started_s > timeout_s:
-                raise self._failure(f"{self._log()}\nno answer within {timeout_s:g} s", None)
+        self._wait_for_login(process, askpass, timeout_s)
         askpass.close()
+
+    def _wait_for_login(self, process: subprocess.Popen[bytes], askpass: Askpass, timeout_s: float) -> None:
+        """Answer the questions of ssh until its socket appears, and show the output of a slow login."""
+        may_extend = timeout_s >= LOGIN_TIMEOUT_S
+        if may_extend:
+            timeout_s = max(timeout_s, *(hop.configured.connect_timeout_s for hop in self._hops))
+        started_s = time.monotonic()
+        with self._log_path.open(encoding="utf-8", errors="replace") as log:
+            while not os.path.exists(self._control_path):
+                waited_s = time.monotonic() - started_s
+                if askpass.serve():
+                    started_s, timeout_s = time.monotonic(), max(timeout_s, _AFTER_QUESTION_S)
+                elif process.poll() is not None:
+                    raise self._failure(self._log(), askpass.key_error)
+                elif waited_s > timeout_s:
+                    raise self._failure(f"{self._log()}\nno answer within {timeout_s:g} s", None)
+                elif waited_s > _SLOW_S and (output := log.read()):
+                    for line in output.expandtabs().splitlines():
+                        print("".join(filter(str.isprintable, line)), file=sys.stderr)
+                    if may_extend and os.isatty(2):
+                        timeout_s = max(timeout_s, _IN_BROWSER_S)
 
     def _log(self) -> str:
         with self._log_path.open("rb") as file:

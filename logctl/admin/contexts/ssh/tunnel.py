@@ -13,6 +13,7 @@ bastions ban addresses with many attempts.
 from __future__ import annotations
 
 import atexit
+import math
 import socket
 import threading
 import time
@@ -23,12 +24,11 @@ from typing import Final
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.ssh.askpass import LoginSecrets
 from logctl.admin.contexts.ssh.connection import AskSecret
-from logctl.admin.contexts.ssh.openssh_login import KeyNotOffered, OpenSshLogin, openssh_hops
+from logctl.admin.contexts.ssh.openssh_login import LOGIN_TIMEOUT_S, KeyNotOffered, OpenSshLogin, openssh_hops
 from logctl.admin.contexts.ssh.paramiko_login import ParamikoLogin
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 from logctl.security.route import TunnelDown
 
-_LOGIN_TIMEOUT_S: Final = 15.0
 _PAUSE_AFTER_OUTAGE_S: Final = 2.0
 _PAUSE_AFTER_REFUSAL_S: Final = 120.0
 
@@ -42,7 +42,7 @@ def shared_tunnel(hosts: Sequence[RemoteHost], ask: AskSecret, timeout_s: float)
     key = repr(hosts)
     with _tunnels_lock:
         if key not in _tunnels:
-            _tunnels[key] = SshTunnel(hosts, ask, min(timeout_s, _LOGIN_TIMEOUT_S))
+            _tunnels[key] = SshTunnel(hosts, ask, timeout_s if math.isfinite(timeout_s) else LOGIN_TIMEOUT_S)
         return _tunnels[key]
 
 
@@ -86,7 +86,7 @@ class SshTunnel:
             if self._failure is None or time.monotonic() >= self._retry_at_s:
                 self.close()
                 try:
-                    self._login = self._log_in(_LOGIN_TIMEOUT_S)
+                    self._login = self._log_in(LOGIN_TIMEOUT_S)
                     return self._login
                 except LogctlError as error:
                     pause_s = _PAUSE_AFTER_OUTAGE_S if isinstance(error, Unreachable) else _PAUSE_AFTER_REFUSAL_S

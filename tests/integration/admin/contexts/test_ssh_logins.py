@@ -11,6 +11,7 @@ import threading
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from types import SimpleNamespace
 
 import paramiko
 import pytest
@@ -237,6 +238,25 @@ def test_an_account_without_a_shell_has_jump_hosts_and_conditions(configure, mon
     monkeypatch.setenv("SHELL", shell)
     configure(f"{JUMP}\nMatch exec true\n{KEY}")
     assert_carries(log_in())
+
+
+@pytest.mark.parametrize(
+    ("text", "timeout_s", "on_terminal", "limit_s"),
+    [("", 90, False, 90), ("ConnectTimeout 60", 30, False, 60), ("", 30, True, 120), ("ConnectTimeout 60", 9, True, 9)],
+)
+def test_a_slow_login_is_shown_and_awaited(configure, monkeypatch, capsys, text, timeout_s, on_terminal, limit_s):
+    printed, seconds = Path.home() / "printed", iter(range(0, 1000, 5))
+
+    def clock():
+        wait_until(printed.exists, "the proxy's output")
+        return next(seconds)
+
+    monkeypatch.setattr("logctl.admin.contexts.ssh.openssh_login.time", SimpleNamespace(monotonic=clock))
+    monkeypatch.setattr(os, "isatty", lambda descriptor: on_terminal)
+    configure(f"{text}\nProxyCommand sh -c 'echo Open the browser >&2; cat >{printed}; true'")
+    with pytest.raises(Unreachable, match=f"no answer within {limit_s} s"):
+        log_in(timeout_s=timeout_s)
+    assert capsys.readouterr().err == "Open the browser\n"
 
 
 CLIENT = """
