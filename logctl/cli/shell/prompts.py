@@ -51,12 +51,14 @@ def choose_unseen(purpose: str) -> str:
 
 
 def _read_unseen(prompt: str, purpose: str) -> str:
-    """Read a line from the terminal without echo. The terminal's echo is restored also after SIGTERM. Raises
-    UsageError."""
+    """Read a line from the terminal without echo. The terminal's echo is restored also after SIGTERM. The commands
+    of a pipeline ask in turn. Raises UsageError."""
     from getpass import getpass
 
+    from logctl.common.system.locks import locked_terminal
+
     try:
-        with termination_as_interrupt(), interruptible_reads(), waiting_for_input():
+        with termination_as_interrupt(), interruptible_reads(), waiting_for_input(), locked_terminal():
             return getpass(prompt, sys.stderr)
     except (EOFError, UnicodeDecodeError, KeyboardInterrupt) as error:
         print(file=sys.stderr)  # getpass ends the prompt's line only after an answer

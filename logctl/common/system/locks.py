@@ -6,7 +6,7 @@ import os
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
@@ -52,6 +52,19 @@ def locked(path: Path, mode: int = 0o600) -> Iterator[None]:
         yield
     finally:
         os.close(descriptor)
+
+
+@contextmanager
+def locked_terminal() -> Iterator[None]:
+    """Hold the lock of the terminal on stderr during the block, where the system can lock a terminal."""
+    with ExitStack() as held:
+        if sys.platform != "win32":
+            import fcntl
+
+            with suppress(OSError):
+                fcntl.lockf(2, fcntl.LOCK_EX)  # the processes of a pipeline would share a lock of `flock`
+                held.callback(fcntl.lockf, 2, fcntl.LOCK_UN)
+        yield
 
 
 def is_locked(path: Path) -> bool:

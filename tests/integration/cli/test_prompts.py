@@ -92,3 +92,13 @@ def test_sigterm_at_a_password_prompt_restores_the_echo(prompt):
         process.terminate()
         assert process.wait(20) == -signal.SIGTERM
         assert termios.tcgetattr(terminal)[3] & termios.ECHO
+
+
+def test_two_processes_on_one_terminal_ask_in_turn():
+    both = "import os; child = os.fork(); prompts.ask_unseen('Go ahead'); child and os.wait()"
+    with at_the_prompt(both) as (process, terminal):
+        os.write(terminal, b"sesame\n")
+        assert b"sesame" not in read_until(terminal, b"\nGo ahead")
+        assert not termios.tcgetattr(terminal)[3] & termios.ECHO
+        os.write(terminal, b"sesame\n")
+        assert process.wait(20) == 0
