@@ -9,6 +9,7 @@ pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 OWNERS = {"logctl/common/patterns.py", "logctl/common/regex_spelling.py"}
 OF_FILE_NAMES = {
+    "logctl/admin/contexts/ssh_config.py",
     "logctl/admin/remote/scripts/builds.py",
     "logctl/admin/remote/scripts/survey.py",
 }
