@@ -1,0 +1,20 @@
+"""The manual describes the present product, and leaves its history to the changelog and the page of upgrade steps."""
+
+from __future__ import annotations
+
+import re
+
+from logctl import __version__
+from support.manual import DOCS, ROOT
+
+CHANGELOG = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+MAY_NAME_RELEASES = {"earlier-releases.md", "releasing.md", "performance.md", "benchmarks.md"}
+"""Besides the pages about releases, measurements say which release was measured."""
+
+
+def test_other_pages_name_no_release():
+    releases = [*re.findall(r"(?m)^## (\d+\.\d+\.\d+)", CHANGELOG), __version__.removesuffix(".dev0")]
+    numbers = "|".join(map(re.escape, releases))
+    named = re.compile(rf"\b(?:logctl|[Rr]eleases?)\s+0\.\d|(?<![\d.])(?:{numbers})(?!\.?\d)")
+    pages = [page for page in DOCS.rglob("*.md") if page.name not in MAY_NAME_RELEASES]
+    assert [(page, text) for page in pages for text in named.findall(page.read_text(encoding="utf-8"))] == []
