@@ -18,3 +18,8 @@ def test_other_pages_name_no_release():
     named = re.compile(rf"\b(?:logctl|[Rr]eleases?)\s+0\.\d|(?<![\d.])(?:{numbers})(?!\.?\d)")
     pages = [page for page in DOCS.rglob("*.md") if page.name not in MAY_NAME_RELEASES]
     assert [(page, text) for page in pages for text in named.findall(page.read_text(encoding="utf-8"))] == []
+
+
+def test_a_release_has_at_most_five_highlights():
+    sections = re.findall(r"(?ms)^### Highlights$(.*?)^#", CHANGELOG)
+    assert max(section.count("\n- ") for section in sections) <= 5
