@@ -108,6 +108,7 @@ nav:
           - reference/ksql.md
   - Internals:
       - internals/architecture.md
+      - internals/folders.md
       - internals/fault-testing.md
       - internals/releasing.md
       - internals/benchmarks.md

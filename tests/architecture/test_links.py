@@ -42,7 +42,7 @@ def test_source_files_that_are_named_exist() -> None:
 
 
 def test_the_map_has_every_folder() -> None:
-    page = (ROOT / "docs/internals/architecture.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/internals/folders.md").read_text(encoding="utf-8")
     parts = (path.parent.relative_to(ROOT / "logctl") for path in ROOT.glob("logctl/**/__init__.py"))
     folders = {f"{part.as_posix()}/" for part in parts if len(part.parts) in (1, 2) or "broker" in part.parts[1:2]}
     below = ("wire/", "admin/changes/", "engine/broker/groups/")
