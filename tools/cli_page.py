@@ -26,6 +26,7 @@ from logctl.cli.known_words import KNOWN_WORDS
 from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
 from tools import completion_tree, page_tables, settings_page
+from tools.tables.python import method_paragraphs
 
 DOCS = Path(__file__).parents[1] / "docs"
 INDEX = DOCS / "reference" / "cli.md"
@@ -347,6 +348,8 @@ def _section(one: Command, level: str) -> str:
         name = one.schema_file
         titles = ", ".join(column.title.lower() for column in one.listing.columns)
         parts.append(f"\nColumns: {titles}. JSON: [schemas/{name}](../../schemas/{name}).\n")
+    if method := method_paragraphs().get(one.anchor):
+        parts.append(f"\n{method}\n")
     return "".join(parts)
 
 

@@ -5,12 +5,15 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Callable
+from functools import cache
 
 from logctl import api
 from logctl.admin.changes.registry import is_noun
 from logctl.admin.command_nesting import nested
 from logctl.api.values import python_name
 from tools.api_methods import entries
+
+_GENERATED_PART = re.compile(r"\n\nReturns the (?:rows|plan) of")
 
 
 def _signature(name: str, function: Callable) -> str:
@@ -27,7 +30,7 @@ def _signature(name: str, function: Callable) -> str:
 
 def _description(member: object) -> str:
     """Return the docstring on one line, without the part that repeats the command's reference."""
-    return " ".join(re.split(r"\n\nReturns the (?:rows|plan) of", inspect.getdoc(member))[0].split())
+    return " ".join(_GENERATED_PART.split(inspect.getdoc(member))[0].split())
 
 
 def _members(owner: type) -> dict[str, str]:
@@ -56,17 +59,43 @@ def classes() -> str:
     return "\n\n".join(filter(None, blocks)) + "\n"
 
 
+@cache
+def _command_methods() -> dict[str, dict[str, Callable]]:
+    """Return the public methods of a connection's attributes, by noun and by name."""
+    return {
+        noun: {name: getattr(type(commands), name) for name in _members(type(commands))}
+        for noun, commands in vars(api.Connection(None)).items()
+        if not noun.startswith("_")
+    }
+
+
+def _anchor(noun: str, method: str) -> str:
+    return "-".join(["logctl", *nested(noun.split("_")), *method.rstrip("_").split("_")])
+
+
+@cache
+def method_paragraphs() -> dict[str, str]:
+    """Return each method's paragraph for the page of its command, by the command's anchor."""
+    paragraphs = {}
+    for noun, members in _command_methods().items():
+        keys = {
+            python_name(entry.verb): ", ".join(f"`{key}`" for key in entry.listing.item.__annotations__)
+            for entry in (entries(noun) if is_noun(noun) else ())
+            if hasattr(entry, "listing")
+        }
+        for name, method in members.items():
+            text = f"[Python](../python.md): {_signature(f'kafka.{noun}.{name}', method)}."
+            if name in keys:
+                text += f" Keys: {keys[name]}."
+            elif not _GENERATED_PART.search(inspect.getdoc(method)):
+                text += f" {_description(method)}"
+            paragraphs[_anchor(noun, name)] = text
+    return paragraphs
+
+
 def methods() -> str:
-    blocks = []
-    for noun, commands in vars(api.Connection(None)).items():
-        if noun.startswith("_"):
-            continue
-        lines = _members(type(commands))
-        for entry in entries(noun) if is_noun(noun) else ():
-            if hasattr(entry, "listing"):
-                keys = ", ".join(f"`{key}`" for key in entry.listing.item.__annotations__)
-                lines[python_name(entry.verb)] += f" [Keys](../schemas/{entry.name.replace(' ', '-')}.json): {keys}."
-        words = noun.split("_")
-        page = f"[`logctl {' '.join(nested(words))}`](cli/{words[0]}.md) explains the arguments."
-        blocks += [f"### kafka.{noun}", page, "\n".join(lines.values())]
-    return "\n\n".join(blocks) + "\n"
+    rows = []
+    for noun, members in _command_methods().items():
+        links = (f"[`{name}`](cli/{noun.split('_')[0]}.md#{_anchor(noun, name)})" for name in members)
+        rows.append(f"| `kafka.{noun}` | {', '.join(links)} |\n")
+    return "| Attribute | Methods |\n| --- | --- |\n" + "".join(rows)
