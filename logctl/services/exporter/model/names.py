@@ -65,7 +65,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     ),
     "logctl_consumergroup_allowed_delay_seconds": (
         _GROUP,
-        "The delay that is declared on the exporter's machine; it replaces the 5 minutes of LogctlConsumerLag.",
+        "The allowed delay of the team or of the exporter's machine; it replaces the 5 minutes of LogctlConsumerLag.",
     ),
     "logctl_consumergroup_partitions_without_timestamp": (
         _GROUP_TOPIC,
