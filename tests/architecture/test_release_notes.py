@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 
-from logctl import __version__
 from support.manual import DOCS, ROOT
+
+from logctl import __version__
 
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
 MAY_NAME_RELEASES = {"earlier-releases.md", "releasing.md", "performance.md", "benchmarks.md"}
