@@ -30,6 +30,7 @@ nav:
       - getting-started/dashboard.md
   - Guides:
       - guides/existing-cluster.md
+      - guides/troubleshooting.md
       - guides/tunnels.md
       - guides/hosted.md
       - The six duties:
