@@ -143,6 +143,8 @@ class RecordingPlayer(Collector):
 
     def _reading(self, source: str, place: int) -> Reading:
         found, part = self._found(source)
+        if place < 0 and source == HEALTH.name:
+            return Reading(source)  # an error of this source means that no broker answers
         if found is None:
             return Reading(source, error=OperationFailed("this view's data is not in the dashboard recording"))
         if place < 0:

@@ -81,6 +81,8 @@ class TimeSlider(Static):
 class ReplayApp(DashboardApp):
     """Changes nothing: there is no cluster."""
 
+    waits_for = "no health check yet"
+
     def __init__(self, player: RecordingPlayer, first: tuple[str, str] = ("overview", "")) -> None:
         super().__init__(None, player.deliver_to, ReadingStore(player.now_s), first)
         self.store.pace = math.inf

@@ -14,7 +14,10 @@ from support.waiting import wait_until
 from logctl.admin.nodes.cluster_view import PartitionCounts
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret
+from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import PolledSource, Reading, ReadItems
+from logctl.tui.data.sources import HEALTH
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.recordings.player import RecordingPlayer
 from logctl.tui.recordings.recorder import ReadingRecorder
 from logctl.tui.recordings.recording import ReadingEncoder, header, load
@@ -267,3 +270,13 @@ def test_every_view_opens_on_a_recording(recorded):
             assert "recorded" in dash.text()
     finally:
         dash.stop()
+
+
+def test_the_time_before_the_first_health_check_is_no_outage(tmp_path):
+    written(tmp_path / "file", [reading("topics", []), Reading("health", error=OperationFailed("no answer"))])
+    store = ReadingStore()
+    player = RecordingPlayer(load(tmp_path / "file"), Clock()).deliver_to(store.put)
+    player.watch([HEALTH])
+    for share, titles in ((0, []), (1, ["No broker answers"]), (0, [])):
+        player.go_to_share(share)
+        assert [cause["title"] for cause in shown_causes(store)] == titles
