@@ -283,14 +283,15 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
         return None
     is_written = any(verdict.produce_rate or verdict.progress == "lag-growing" for _, verdict in stuck)
     is_lasting = any(verdict.is_confirmed for _, verdict in stuck)
+    unread = backlog.partitions  # includes the backlogs that are too recent for a verdict
     return cause(
         "group-stopped",
         "warning" if is_written and is_lasting else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
-        f"no members, {_unread_text(evidence, backlog, stuck)}",
+        f"no members, {_unread_text(evidence, backlog, unread)}",
         hint=f"start the group's consumers; if the group is a job that runs at intervals, {_delay_advice(backlog)}",
-        effects=_partition_effects(stuck),
+        effects=_partition_effects(unread),
         remedies=_record_remedies(backlog, _oldest(stuck)[0], "show what waits until consumers are started"),
     )
 

@@ -359,3 +359,12 @@ def test_a_suspected_stall_dates_from_the_standstill():
     standing = tuple((entry, verdict._replace(still_s=25.0)) for entry, verdict in suspect.partitions)
     [cause] = causes(backlogs=[suspect._replace(partitions=standing)])
     assert cause["since_ms"] == NOW_MS - 25_000
+
+
+def test_a_stopped_group_counts_also_its_recent_backlogs():
+    stopped = backlog("stopped", member=None)
+    [(entry, verdict)] = stopped.partitions
+    recent = entry._replace(partition=2), verdict._replace(word=None, is_pending=True, is_confirmed=False)
+    [cause] = causes(backlogs=[stopped._replace(partitions=((entry, verdict), recent))])
+    assert (cause["detail"], cause["extent_text"]) == ("no members, 2,000 records unread (+8/s)", "lag 2,000")
+    assert len(cause["effects"]) == 2
