@@ -7,7 +7,9 @@ import pytest
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.history import JournalledPlan, StepRecord
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.closed_topics import ClosedTopic, closed_topic_cause
+from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.restoring.denials import other_writers, temporary_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.common.errors import Unsupported
@@ -81,3 +83,9 @@ def test_giving_up_a_replacement_says_where_the_newest_records_are(replaces):
     _, give_up = closed_topic_cause(topic, [JournalledPlan("abc", {"plan": {"steps": [step]}})])["remedies"]
     assert ("only in the backup" in str(give_up)) == replaces
     assert "after --replace" in str(closed_topic_cause(topic, [])["remedies"])
+
+
+def test_the_command_in_the_hint_names_the_cluster():
+    topic = ClosedTopic("orders", {**KEPT_SETTINGS, "message.timestamp.before.max.ms": INTERIM_TIMESTAMP_LIMIT})
+    [cause] = with_target_flags([closed_topic_cause(topic, [])], ClusterTarget(context="prod"))
+    assert "`logctl backup restore --topic orders --replace -C prod`" in cause["hint"]
