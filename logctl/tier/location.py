@@ -72,6 +72,12 @@ def url_of(text: str) -> str:
     return parse_url(f"file://{quote(os.fsencode(path))}").text
 
 
+def missing_folder(url: str) -> str | None:
+    """Return the path of a file:// store if that path is not a folder on this machine."""
+    scheme, _, path, _ = parse_url(url)
+    return folder if scheme == "file" and not os.path.isdir(folder := from_url_path(path)) else None
+
+
 def _plugin_url(settings: Mapping[str, str]) -> str | None:
     url = plugin_store(settings)
     if url is None:

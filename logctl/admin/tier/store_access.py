@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.storage import describe_tiered_storage
 from logctl.common.errors import UsageError
 from logctl.common.system import shell_words
-from logctl.common.system.paths import from_url_path
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret
 from logctl.tier import names
-from logctl.tier.location import open_store, url_of
+from logctl.tier.location import missing_folder, open_store, url_of
 from logctl.tier.store_url import parse_url
 
 if TYPE_CHECKING:
@@ -29,7 +27,7 @@ def open_named_store(url: str, settings: Mapping[str, str | Secret], option: str
     """Open the store. Texts in `settings` go into the journal, so they may name only the sources of secrets. `option`
     is the flag that messages name. Raises UsageError."""
     url = url_of(url)
-    scheme, _, path, _ = parse_url(url)
+    scheme = parse_url(url).scheme
     for name, value in settings.items():
         if name not in _SETTINGS:
             message = f"{option}-config takes only credentials, and {name} is not a credential setting"
@@ -43,7 +41,7 @@ def open_named_store(url: str, settings: Mapping[str, str | Secret], option: str
                 f"{option}-config: {name} must say where to read the secret: a variable, file or keyring entry",
                 "write the secret's source as env:NAME, file:PATH or keyring:SERVICE/USER",
             )
-    if scheme == "file" and not os.path.isdir(folder := from_url_path(path)):
+    if folder := missing_folder(url):
         hint = f"mount the remote store's volume, or name its folder on this machine with {option}"
         raise UsageError(f"the remote store {folder} is not a folder on this machine", hint)
     texts = {name: value.reveal() if isinstance(value, Secret) else value for name, value in settings.items()}

@@ -82,6 +82,7 @@ def add_command(
         hint = "give the bootstrap address as -b HOST:PORT"
         raise UsageError(f"no bootstrap address was given for context {name}", hint)
     check_rules(context)
+    _check_backup_store(context)
     update_contexts(lambda contexts: _added(contexts, context, use=use, replace=replace))
     output.note(f"added context {name}" + (", which is now the current context" if use else ""))
     if context.route_options:
@@ -145,6 +146,8 @@ def set_command(
         context = with_options(context, options)
         if rules:
             check_rules(context)
+        if backup_store:
+            _check_backup_store(context)
         for sentence in _warnings(context) if command_config or ssh else unsupported_mechanisms(given):
             output.warn(sentence)
         return context
@@ -211,6 +214,17 @@ def check_rules(context: Context) -> None:
         protected, conditions = read_rules(context.rules_path, checks_types=True)
         counts = f"{counted(len(protected), 'protection')} and {counted(len(conditions), 'condition')} on topics"
         output.note(f"the rules in {context.rules_path} have {counts}")
+
+
+def _check_backup_store(context: Context) -> None:
+    """Print a warning if the folder of the context's backup store is missing."""
+    from logctl.tier.location import missing_folder
+
+    if context.backup_store and (folder := missing_folder(context.backup_store)):
+        output.warn(
+            f"the backup store {folder} is not a folder on this machine; backups and topic deletions fail until you "
+            "create the folder or mount its volume"
+        )
 
 
 def _warnings(context: Context) -> Iterator[str]:

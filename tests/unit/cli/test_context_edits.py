@@ -9,6 +9,8 @@ from support.shared.cli_context import home, keep
 from logctl.admin.contexts.contexts import Context, load
 from logctl.admin.nodes.secured_folder import save_context
 from logctl.cli.completion.complete import tree
+from logctl.common.errors import UsageError
+from logctl.services.backup.admin.location import open_backups
 
 __all__ = ["home"]
 
@@ -86,3 +88,16 @@ def test_a_start_of_a_secured_folder_keeps_the_guard_of_its_context(tmp_path):
     save_context(tmp_path / "shop", ["kafka:2"])
     context = load().named("shop")
     assert (context.bootstrap_servers, context.guard) == ("kafka:2", "confirm")
+
+
+@pytest.mark.parametrize("command", ["set prod", "add new -b kafka:1"])
+def test_a_missing_backup_folder_gets_a_warning(command, tmp_path):
+    folder = tmp_path / "new backups"
+    line = f"{command} --backup-store '{folder}'"
+    assert f"{folder} is not a folder" in edit(line).err
+    with pytest.raises(UsageError) as refusal:
+        open_backups({"url": str(folder), "settings": {}}, None)
+    assert "create the folder" in refusal.value.hint
+    folder.mkdir()
+    for store in (folder, "s3://bucket/prefix"):
+        assert "warning" not in edit(f"set prod --backup-store '{store}'").err

@@ -10,7 +10,7 @@ from logctl.admin.tier.store_access import open_named_store
 from logctl.common.errors import UsageError
 from logctl.services.backup.admin.retries import RetryingStore, parallel_requests
 from logctl.services.backup.model.store import BackupStore
-from logctl.tier.location import url_of
+from logctl.tier.location import missing_folder, url_of
 
 
 class StoreLocation(TypedDict):
@@ -36,6 +36,9 @@ class StoreOptions(NamedTuple):
 
 def open_backups(location: StoreLocation, session: Session | None, *, checks_copies: bool = False) -> BackupStore:
     """Open a store. Transient errors are retried until the session's timeout, and not at all without a session."""
+    if folder := missing_folder(url_of(location["url"])):
+        hint = "create the folder for a new store, mount the volume of an existing store, or correct the path"
+        raise UsageError(f"the backup store {folder} is not a folder on this machine", hint)
     objects = open_named_store(location["url"], location["settings"], "--store")
     if session is not None:
         objects = RetryingStore(objects, session.timeout_s, session.deadline, session.front_end.note)
