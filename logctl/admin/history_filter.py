@@ -102,7 +102,8 @@ def _concerns(resource: Resource, noun: str, patterns: Sequence[str]) -> bool:
     """Return whether the changed resource is, or belongs to, a topic, group or any resource with a matching name."""
     kind, name = resource
     if noun == "resource":
-        return any(matches(text, patterns) for text in (str(resource), kind, name, *re.split(r"[\s=:,@/]+", name)))
+        texts = (str(resource), f"{kind} {name}", kind, name, *re.split(r"[\s=:,@/]+", name))
+        return any(matches(text, patterns) for text in texts)
     if kind == "acl" and (acl := re.search(rf' on {noun} (prefix )?"?(.+?)"?( from \S+)?$', name)):
         is_covered = any(pattern.startswith(acl[2]) for pattern in patterns) if acl[1] else acl[2] == "*"
         return is_covered or matches(acl[2], patterns)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 
 
@@ -15,6 +16,18 @@ def listed(names: Iterable[object], shown: int = 3) -> str:
     texts = [str(name) for name in names]
     more = f" and {len(texts) - shown:,} more" if len(texts) > shown else ""
     return ", ".join(texts[:shown]) + more
+
+
+def with_letters(name: str) -> str:
+    """Decode the printable characters in the stored name of a quota or ACL, whose quoted parts are ASCII-only JSON."""
+    import json
+
+    def decoded(escape: re.Match[str]) -> str:
+        character: str = json.loads(f'"{escape[0]}"')
+        return character if character.isprintable() and not character.isascii() else escape[0]
+
+    escapes = r"\\\\|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|\\u[0-9a-f]{4}"
+    return re.sub(r'"(?:[^"\\]|\\.)*"', lambda quoted: re.sub(escapes, decoded, quoted[0]), name)
 
 
 def first_paragraph(text: str) -> str:

@@ -24,6 +24,7 @@ from logctl.admin.changes.listing import (
 from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
+from logctl.admin.wording import with_letters
 from logctl.cli.audit_rules import rules_command
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
@@ -117,7 +118,10 @@ SHOWN = Listing(
             plain("PLAN-ERROR", "error"),
             plain("WARNINGS", "warnings"),
             plain("CHANGED-AT", "changed_at"),
-            Column("CHANGES", lambda plan: ", ".join(f"{one['kind']} {one['name']}" for one in plan["changes"])),
+            Column(
+                "CHANGES",
+                lambda plan: ", ".join(f"{one['kind']} {with_letters(one['name'])}" for one in plan["changes"]),
+            ),
             Column("REMAINING", lambda plan: consequences_cell(plan["remaining"])),
             Column("OVERRIDES", overrides_cell),
             *TEAM_COLUMNS,

@@ -144,7 +144,7 @@ class ChangeAccount:
             **({"remaining": remaining} if remaining else {}),
             "complete": not self.failed and not any(event.fails for event in self._remaining),
             "errors": [
-                {"name": str(resource), "error": error.kafka_name, "message": error.message, "hint": error.hint}
+                {"name": " ".join(resource), "error": error.kafka_name, "message": error.message, "hint": error.hint}
                 for resource, error in self.failed.items()
             ],
         }

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
+from logctl.admin.wording import with_letters
 from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
@@ -46,7 +47,7 @@ class Resource(NamedTuple):
     name: str
 
     def __str__(self) -> str:
-        return f"{self.kind} {self.name}"
+        return f"{self.kind} {with_letters(self.name) if self.kind in ('quota', 'acl') else self.name}"
 
 
 class ObservedStates(NamedTuple):

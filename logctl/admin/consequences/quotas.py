@@ -14,7 +14,7 @@ from logctl.admin.consequences.quota_check import QuotaCheck
 from logctl.admin.consequences.quota_reach import UNNAMED, QuotaLimits
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import LIMITS, Subject, in_order, limit_text, list_quotas, subject_from
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, listed, with_letters
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 
 _SHOWN: Final = 5
@@ -38,7 +38,8 @@ def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
         rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=len(changed) == 1)
         yield from (row for row in rows if row.fields.get("limit") not in check.ineffective(subject))
     if rest := [str(subject) for subject in list(changed)[_SHOWN:]]:
-        yield note("more-quotas-changed", f"the plan also changes the quotas of {listed(rest)}", entities=rest)
+        names = listed(map(with_letters, rest))
+        yield note("more-quotas-changed", f"the plan also changes the quotas of {names}", entities=rest)
     users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
     yield from unknown_users(plan, session, users)
     yield from chain(check.stopped_consumers(), check.traffic(shown), check.absences())
@@ -81,7 +82,7 @@ def quota_rows(
     quota, so the rows need not name their quota."""
 
     def row(kind: str, label: str, message: str, **fields: Any) -> Consequence:
-        text = message if is_alone else f"{subject}: {message}"
+        text = message if is_alone else f"{with_letters(str(subject))}: {message}"
         return Consequence(kind, Severity.NOTE, text, {"entity": str(subject), **fields}, label=label)
 
     yield row("quota-scope", "Applies to", _scope_text(subject))

@@ -9,6 +9,7 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
+from logctl.admin.wording import with_letters
 
 if TYPE_CHECKING:
     from logctl.admin.quotas.explanations import ExplainedQuota
@@ -39,6 +40,10 @@ class DescribedQuota(TypedDict):
     limits: list[DescribedLimit]
 
 
+def _entity_column(field: str) -> Column:
+    return Column("OF", lambda row: with_letters(row[field]), prose=True, value=lambda row: row[field], field=field)
+
+
 def _column(title: str, key: str) -> Column:
     def cell(quota: Mapping[str, Any]) -> str | None:
         from logctl.admin.quotas.quotas import limit_text
@@ -58,7 +63,7 @@ LIMIT_OF_COLUMN: Final = {
 LISTED = Listing(
     "quotas",
     ListedQuota,
-    (plain("OF", "name", prose=True), *(_column(title, key) for title, key in LIMIT_OF_COLUMN.items())),
+    (_entity_column("name"), *(_column(title, key) for title, key in LIMIT_OF_COLUMN.items())),
     also=OfCluster,
 )
 
@@ -85,7 +90,7 @@ DESCRIBED = Listing(
         Column("NUMBER", _number, number=True, wide=True),
         plain("MEANING", "meaning", wide=True, prose=True),
     ),
-    Nested("limits", "OF", lambda quota: f"quota of {neutral(quota['name'])}\n"),
+    Nested("limits", "OF", lambda quota: f"quota of {neutral(with_letters(quota['name']))}\n"),
     OfCluster,
 )
 
@@ -130,7 +135,7 @@ EXPLAINED = Listing(
     ExplainedLimit,
     (
         plain("ROLE", "role"),
-        plain("OF", "of", prose=True),
+        _entity_column("of"),
         Column("VALUE", _applied_figure, number=True, value=lambda row: row["value"]),
     ),
     Nested(

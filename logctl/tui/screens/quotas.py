@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.quotas.listing import LIMIT_OF_COLUMN
+from logctl.admin.wording import with_letters
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.optional import OptionalView, optional_source
@@ -127,7 +128,10 @@ class QuotasView(OptionalView):
         for key, share in shares.items():
             rate = limit_text(key, float(f"{share * item['limits'][key]:.3g}"))
             limits[key] = [*limits[key], (f"; now {rate}", ""), (" on the busiest broker", MUTED)]
-        return Detail(item["name"], [*labelled(list(limits.items()), width), *wrapped([(_scope(item), MUTED)], width)])
+        return Detail(
+            with_letters(item["name"]),
+            [*labelled(list(limits.items()), width), *wrapped([(_scope(item), MUTED)], width)],
+        )
 
     def notice(self) -> str:
         return (

@@ -10,6 +10,7 @@ from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.quotas.explanations import explain, names_of
+from logctl.admin.quotas.listing import LISTED, quota_item
 from logctl.admin.quotas.quotas import (
     EVERY,
     ChangeQuota,
@@ -196,3 +197,14 @@ def test_the_quota_that_applies_comes_before_those_it_shadows() -> None:
 def test_a_client_or_an_address_is_explained(names: tuple[str | None, ...]) -> None:
     with pytest.raises(UsageError):
         names_of(*names)
+
+
+@pytest.mark.parametrize(
+    ("user", "shown"), [("Jürgen", "Jürgen"), ("𠮷田", "𠮷田"), ("ü\u202e", r"ü\u202e"), (r"a \u00fc", r"a \\u00fc")]
+)
+def test_letters_are_shown_and_stored_names_keep_their_escapes(user, shown):
+    subject = Subject((("user", user),))
+    item = quota_item(Quota(subject, {}))
+    assert str(subject.resource) == f'quota user="{shown}"'
+    assert LISTED.columns[0].cell(item) == f'user="{shown}"'
+    assert item["name"] == subject.resource.name == f"user={json.dumps(user)}"
