@@ -2,8 +2,10 @@ name: weekly-health-report
 description: |
   Report the cluster's health findings, the disk usage of its brokers, and its largest topics. Changes nothing.
 steps:
-  - tell: |-
-      Cluster ${cluster.id}: ${size(brokers)} brokers, ${size(topics)} topics, ${size(partitions)} partitions
+  - tell: >-
+      Cluster ${cluster.id}: ${size(brokers)} broker${size(brokers) == 1 ? '' : 's'},
+      ${size(topics)} topic${size(topics) == 1 ? '' : 's'},
+      ${size(partitions)} partition${size(partitions) == 1 ? '' : 's'}
   - tell: >-
       ${(!health.exists(h, h.offered) ? ['No finding'] : health.filter(h, h.offered).map(h,
       h.severity + ': ' + h.subject + ': ' + h.sentence + ' (health check ' + h.check + ')')) +
@@ -11,11 +13,22 @@ steps:
   - for_each: broker
     steps:
       - tell: >-
-          Broker ${broker.id}: leads ${broker.leaders} partitions,
-          ${broker.replicas >= broker.leaders ? 'holds ' + string(broker.replicas) + ' replicas' : 'replicas unknown'},
+          Broker ${broker.id}: leads ${broker.leaders} partition${broker.leaders == 1 ? '' : 's'},
+          ${broker.replicas >= broker.leaders ? 'holds ' + string(broker.replicas) +
+          (broker.replicas == 1 ? ' replica' : ' replicas') : 'replicas unknown'},
           disk ${broker.disk_used == null ? 'unknown' : string(int(broker.disk_used * 100.0 + 0.5)) + '% full'}
-  - for_each: topic
-    order: largest first
-    where: topic.size_bytes != null && topic.size_bytes > 100000000
+  # Lists the topics above 100 MB. If no topic exceeds 1 GB, the threshold is at most a tenth of the largest topic.
+  - name: largest topics
+    for_each: >-
+      ${[[100000000, 10000000, 1000000, 100000, 10000, 1000, 0].filter(n,
+      n == 0 || topics.exists(t, t.size_bytes != null && t.size_bytes > 10 * n))[0]]}
+    as: threshold
     steps:
-      - tell: "Topic ${topic.name}: ${topic.size_bytes / 1000000} MB on all brokers"
+      - for_each: topic
+        order: largest first
+        where: topic.size_bytes != null && topic.size_bytes > threshold
+        steps:
+          - tell: >-
+              Topic ${topic.name}:
+              ${topic.size_bytes >= 1000000 ? string(topic.size_bytes / 1000000) + ' MB' :
+              string((topic.size_bytes + 999) / 1000) + ' kB'} on all brokers

@@ -49,15 +49,20 @@ def test_the_list_agrees_with_the_validated_playbooks() -> None:
 
 def test_the_health_report_tells_brokers_and_findings(shell: PlaybookShell) -> None:
     told = shell("playbook", "run", "weekly-health-report").out.splitlines()
-    assert ": 1 brokers, " in told[0]
+    assert ": 1 broker, " in told[0]
     assert any(line.startswith("Broker 1: leads ") for line in told)
 
 
-def test_the_health_report_names_the_check_of_each_finding(shell: PlaybookShell, tmp_path: Path) -> None:
+def test_the_health_report_names_checks_and_small_topics(shell: PlaybookShell, tmp_path: Path) -> None:
     with running_node(tmp_path / "node") as node:
         shell("config", "set", "--broker", "1", "leader.replication.throttled.rate=10000000", "-y", "-b", node.address)
+        shell("topic", "create", "small", "--partitions", "1", "-b", node.address)
+        (tmp_path / "records").write_text("a\n")
+        shell("record", "produce", "small", str(tmp_path / "records"), "-b", node.address)
         report = shell("playbook", "run", "weekly-health-report", "-b", node.address).out
     assert "(health check forgotten-throttles)\n" in report
+    assert "Topic small: " in report
+    assert "leads 1 partition, holds 1 replica," in report
 
 
 def test_a_group_goes_to_another_topic(shell: PlaybookShell, name: str) -> None:
