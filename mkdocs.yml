@@ -79,6 +79,7 @@ nav:
       - reference/earlier-releases.md
       - reference/rights.md
       - reference/performance.md
+      - reference/comparison.md
       - Administration:
           - reference/contexts.md
           - reference/journal.md
