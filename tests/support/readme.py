@@ -6,15 +6,21 @@ import re
 
 from support.manual import ROOT, blocks
 
-README = "../README.md"
+_TEXT = (ROOT / "README.md").read_text(encoding="utf-8")
 
 
 def duties() -> list[str]:
     """Return the commands in the table of daily duties."""
-    return re.findall(r"(?m)^\| \[.*\| `(logctl .*)` \|$", (ROOT / "README.md").read_text(encoding="utf-8"))
+    return re.findall(r"(?m)^\| \[.*\| `(logctl .*)` \|$", _TEXT)
 
 
 def example(words: str) -> str:
     """Return the only fenced block that has these words."""
-    (text,) = (block.text for block in blocks(README) if words in block.text)
+    (text,) = (block.text for block in blocks("../README.md") if words in block.text)
     return text
+
+
+def inline_command(start: str) -> str:
+    """Return the only command in the running text that starts with these words."""
+    (command,) = re.findall(f"`({start}[^`]*)`", _TEXT)
+    return command

@@ -1,31 +1,22 @@
-"""The README's commands work on a secured cluster: connecting to it, the six duties, the playbook and the script."""
+"""The README's commands work in the order given, and print the previews that it shows."""
 
 from __future__ import annotations
 
 import re
 
 import pytest
-from support.manual import ROOT, blocks, new_user
+from support.manual import new_user, unprinted
+from support.readme import duties, example, inline_command
 
-EXISTING_CLUSTER = """
-logctl up --detach --secure --data existing -c log.cleaner.backoff.ms=200
+OWN_CLUSTER = """
+logctl up --detach --secure --data existing
 logctl context remove existing
 cp existing/tls/admin.properties client.properties
-"""
-GROUP_WITH_LAG = """
-echo apples:2 | logctl record produce prices --key-separator :
-logctl group reset billing --topic prices --to-earliest -y
 """
 
 
 @pytest.mark.smoke
-def test_the_commands_work_on_a_secured_cluster(tmp_path):
-    _install, _test, connect, playbook, run_playbook, script = (block.text for block in blocks("../README.md"))
-    *changes, lag = re.findall(r"(?m)^\| \[.*\| `(logctl .*)` \|$", (ROOT / "README.md").read_text(encoding="utf-8"))
-    changes = [change.replace("--to-brokers 4,5,6", "--to-brokers 1") for change in changes]  # the only broker
-    create, *others = (f"{change} -y" for change in changes)  # at a terminal, the reader answers instead
-    assert len(changes) == 5
-
+def test_every_command_works_in_the_order_given(tmp_path):
     with new_user(tmp_path) as shell:
 
         def run(*commands: str) -> str:
@@ -33,9 +24,22 @@ def test_the_commands_work_on_a_secured_cluster(tmp_path):
             assert done.returncode == 0, done.stdout
             return done.stdout
 
-        assert "is healthy" in run(EXISTING_CLUSTER, connect.replace("kafka-1", "127.0.0.1"))
-        assert "total lag 1" in run(create, GROUP_WITH_LAG, *others, lag)
-        (shell.folder / "new-topic.yaml").write_text(playbook, encoding="utf-8")
-        assert "partitions 6" in run(f"{run_playbook.strip()} -y", "logctl topic describe payments")
-        (shell.folder / "script.py").write_text(script, encoding="utf-8")
-        assert "create topic orders" in run("python script.py")
+        *session, (history, _) = re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", example("$ logctl"))
+        for command, shown in session:
+            preview, question, _ = re.sub(r"undo \w+:", "undo ...:", shown).partition("Go ahead")
+            if question:  # at a terminal, the reader sees the preview and answers
+                assert unprinted(preview, run(f"{command} --dry-run", f"{command} -y")) == []
+            else:
+                run(command)
+        assert "rewound" in run(history)
+
+        *changes, lag = duties()
+        assert len(changes) == 5
+        assert "total lag 600" in run(*(f"{change} -y" for change in changes), lag)
+        (shell.folder / "new-topic.yaml").write_text(example("steps:"), encoding="utf-8")
+        assert "partitions 6" in run(f"{inline_command('logctl playbook run')} -y", "logctl topic describe payments")
+        (shell.folder / "script.py").write_text(example("import api"), encoding="utf-8")
+        assert "create topic refunds" in run("python script.py", inline_command("logctl down"))
+
+        assert "is healthy" in run(OWN_CLUSTER, example("context add").replace("kafka-1", "127.0.0.1"))
+        run(f"{inline_command('logctl audit share')} -y")

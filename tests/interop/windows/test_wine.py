@@ -1,4 +1,4 @@
-"""A Windows Python under Wine administers three secured Linux nodes. librdkafka, on Linux, checks the results."""
+"""A Windows Python under Wine administers four secured Linux nodes. librdkafka, on Linux, checks the results."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient
 from support.manual import new_user
-from support.readme import duties, example
+from support.readme import duties, example, inline_command
 from support.waiting import wait_until
 from support.wine import USER, windows_path, windows_user
 
@@ -25,7 +25,7 @@ GROUP = "Zürich-請求"
 @pytest.fixture(scope="module")
 def linux(tmp_path_factory):
     with new_user(tmp_path_factory.mktemp("linux")) as shell:
-        started = shell.run("logctl up --nodes 3 --secure --detach --data nodes -c log.cleaner.backoff.ms=200")
+        started = shell.run("logctl up --nodes 4 --secure --detach --data nodes -c log.cleaner.backoff.ms=200")
         assert started.returncode == 0
         yield shell
 
@@ -80,7 +80,7 @@ def offsets(witness, group):
 
 
 def test_the_duties_of_the_readme(windows, linux, witness):
-    create, *changes, lag = (line.replace("4,5,6", "2,3 --replication-factor 2") for line in duties())
+    create, *changes, lag = duties()
     run(windows, create)
     run(windows, "logctl record produce prices --key-separator :", stdin=b"apples:1\r\napples:2\r\n")
     run(windows, "logctl group reset billing --topic prices --to-earliest -y")
@@ -88,7 +88,7 @@ def test_the_duties_of_the_readme(windows, linux, witness):
         run(windows, f"{change} -y")
 
     assert "prices" in run(windows, lag)
-    wait_until(lambda: replicas(witness, "prices") == [[2, 3]] * 6, "the moved replicas")
+    wait_until(lambda: replicas(witness, "prices") == [[2, 3, 4]] * 6, "the moved replicas")
     assert "billing" in linux.run("logctl quota list").stdout
     assert "User:billing" in linux.run("logctl acl list").stdout
     assert run(windows, "logctl record consume prices").split() == ["2"]
@@ -96,7 +96,7 @@ def test_the_duties_of_the_readme(windows, linux, witness):
 
 def test_the_playbook_of_the_readme(windows, witness):
     save(windows, "new-topic.yaml", example("steps:"))
-    run(windows, f"{example('playbook run')} -y")
+    run(windows, f"{inline_command('logctl playbook run')} -y")
     wait_until(lambda: len(replicas(witness, "payments")) == 6, "the playbook's topic")
 
 
