@@ -184,7 +184,7 @@ def _inputs(text: str, topic: TopicValues) -> list[str]:
     words = [token.strip("'\"") for token in _TOKEN.findall(text)]
     settings = _SETTING.findall(text)
     if words.count("configs") > len(settings):
-        settings += [word for word in words if word in topic] or list(topic)
+        settings += [word for word in words if word in topic and word not in _SAMPLE] or list(topic)
     fields = [_SETTING_FIELDS.get(word, word) for word in words if word in _FIELDS and word != "configs"]
     return list(dict.fromkeys((*fields, *settings)))
 

@@ -10,6 +10,7 @@ from logctl.admin.changes.operation import Step
 from logctl.admin.rules import topic_forecast
 from logctl.admin.rules.affected import affected_by_step, affected_by_transition
 from logctl.admin.rules.conditions import TopicCondition, checked_expression
+from logctl.admin.rules.published import parsed_rules
 from logctl.admin.rules.rules_file import ProtectedResources, read_rules
 from logctl.common.errors import UsageError
 
@@ -106,3 +107,11 @@ def test_a_match_as_a_regular_expression_is_explained():
     entry = ProtectedResources({"topic": ["pay.*"]}, False, "", "")
     assert "`[.]*` requires the dot" in entry.match_remark("topic", "pay-test.x")
     assert not entry.match_remark("topic", "pay.x")
+
+
+def test_a_loop_over_the_settings_judges_each_setting_of_a_topic_that_is_selected_by_name():
+    rule = """{when: topic.name == 'a', require: "topic.configs.all(k, topic.configs[k] != 'gzip')", message: m}"""
+    (condition,) = parsed_rules(f"topics: [{rule}]").conditions
+    before = {"name": "a", "compression.type": "producer"}
+    assert condition.objection(before, before | {"compression.type": "gzip"})
+    assert not condition.objection(before, before | {"compression.type": "lz4"})
