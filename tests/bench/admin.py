@@ -3,7 +3,7 @@
     .venv/bin/python tests/bench/admin.py [--rounds 5] [--rows list,short,scripts,large]
 
 Against a local node of ours, each in a process of its own and in alternating order. `list`: `logctl topic list` beside
-Apache's kafka-topics (JVM flags as its script gives them), kafka-python's admin command and kcat. `short`: help and
+Apache's kafka-topics (JVM flags as its script gives them), kafka-python, kafkactl and kcat. `short`: help and
 completion. `scripts`: ten calls of Apache's scripts, by `logctl apache` and by the class behind the script; each call
 starts a JVM, so these have one round. `large`: the clusters of admin_topics.py and admin_lag.py, in one round too.
 
@@ -105,6 +105,9 @@ def list_rows(bootstrap: str) -> list[Row]:
     if (BIN / "kafka-python").exists():
         theirs = (str(BIN / "kafka-python"), "admin", "-b", bootstrap, "topics", "list")
         found.append(Row("kafka-python admin topics list", theirs))
+    if shutil.which("kafkactl"):
+        brokers = f"CONTEXTS_DEFAULT_BROKERS={bootstrap}"
+        found.append(Row("kafkactl get topics", ("env", brokers, "kafkactl", "get", "topics")))
     if shutil.which("kcat"):
         found.append(Row("kcat -L", ("kcat", "-b", bootstrap, "-L")))
     return found
