@@ -16,6 +16,7 @@ from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
@@ -192,7 +193,8 @@ def _topics(
     for name, held in service_topics(
         cluster, [name for name in chosen if not scope.names_topic(name)], deadline
     ).items():
-        by_reason.setdefault(held.reason, []).append(name)
+        if name not in (JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC):
+            by_reason.setdefault(held.reason, []).append(name)
         del chosen[name]
     for reason, names in sorted(by_reason.items()):
         cluster.warn_operator(f"not exported unless named with --topic: {', '.join(sorted(names))} ({reason})")
