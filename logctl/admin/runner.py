@@ -126,6 +126,8 @@ class ChangeRun:
         """Return whether the change may run, must be confirmed first, or is refused."""
         decision = guard_decision(self.session, self.plan, answer)
         self._was_asked |= decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
+        if (refusal := self.plan.unprompted_refusal) and decision.verdict is GuardVerdict.GO and not self._was_asked:
+            return GuardDecision(GuardVerdict.REFUSE, refusal.message, refusal.hint)
         return decision
 
     def events(self, answer: Confirmation) -> Generator[Event, None, None]:
@@ -238,7 +240,16 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
     run = ChangeRun(session, with_saved_deletions(plan, session), origin)
-    return _throttled_undo(_rechecked(run), operation) if origin.undoes else run
+    return _throttled_undo(_rechecked(run), operation) if origin.undoes else _with_reverts(run)
+
+
+def _with_reverts(run: ChangeRun) -> ChangeRun:
+    """Return the run, in which a plan of state files names the journalled changes that it reverts."""
+    if run.plan.steps and run.plan.is_of_state_files:
+        from logctl.admin.changes.reverts import with_reverts
+
+        run.plan = with_reverts(run.plan, run.session)
+    return run
 
 
 def _throttled_undo(run: ChangeRun, operation: Operation) -> ChangeRun:
@@ -326,7 +337,7 @@ def resume_plan(
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
     planned nor as the plan wants it. Raises OperationFailed if replicas would move to a broker that is not running.
     """
-    return _rechecked(_left_of(session, with_saved_deletions(plan, session), source, origin, done))
+    return _with_reverts(_rechecked(_left_of(session, with_saved_deletions(plan, session), source, origin, done)))
 
 
 def _left_of(

@@ -144,7 +144,9 @@ def lint_command(
 
 
 @cluster_command
-@with_arguments_of("state", "apply", ("files", "delete", "parameters", "throttle", "allow", "set_passwords"))
+@with_arguments_of(
+    "state", "apply", ("files", "delete", "parameters", "throttle", "allow", "set_passwords", "start_groups")
+)
 def plan_command(
     session: Session,
     declared: Arguments,

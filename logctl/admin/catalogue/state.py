@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, ThrottleOrDefault
+from logctl.admin.catalogue.topic_arguments import StartGroups
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -42,6 +43,7 @@ def apply(
     set_passwords: Annotated[
         bool, Argument("Also set the declared passwords of existing users, which cannot be compared.")
     ] = False,
+    start_groups: StartGroups = None,
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -53,5 +55,10 @@ def apply(
     from logctl.admin.state.imports import ApplyFiles
 
     return ApplyFiles(
-        files, delete, parameters or {}, pace_or_default(throttle, None, PER_BROKER, allow), set_passwords
+        files,
+        delete,
+        parameters or {},
+        pace_or_default(throttle, None, PER_BROKER, allow),
+        set_passwords,
+        start_groups or "empty",
     )

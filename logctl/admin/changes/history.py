@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
+from logctl.admin.changes.operation import RESTORE_THROTTLES, STATE_FILES_TITLE, Plan
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.plugins import plugins
+from logctl.admin.wording import listed
 from logctl.common.errors import Declined, UsageError
 
 if TYPE_CHECKING:
@@ -84,7 +85,18 @@ class JournalledPlan:
 
     @property
     def title(self) -> str:
-        return str(self.document.get("title", ""))
+        """Return what the plan does. All plans of the same state files have one title, so their steps are named, the
+        destructive steps first."""
+        title = str(self.document.get("title", ""))
+        if not (self.is_of_state_files and (steps := self.document["steps"])):
+            return title
+        steps = [step for step in steps if not step["action"].startswith("throttles.")] or steps
+        sentences = (step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive"))
+        return f"{listed(sentences)} (state files of {title.removeprefix(STATE_FILES_TITLE)})"
+
+    @property
+    def is_of_state_files(self) -> bool:
+        return str(self.document.get("title", "")).startswith(STATE_FILES_TITLE)
 
     @property
     def cluster_id(self) -> str | None:

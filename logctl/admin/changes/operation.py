@@ -32,6 +32,8 @@ IMPLIED: Final = "implied"
 for programs leaves them out of `changes`."""
 SAVE_FIRST: Final = "save_first"
 """In the arguments of a step that deletes records: where the records are saved before the step is sent."""
+STATE_FILES_TITLE: Final = "make the cluster match the resources declared in the state files of "
+"""Begins the title of a plan of state files. Stored plans of all releases are recognised by this text."""
 EMPTIED_TOPIC: Final = "emptied_topic"
 """In the arguments of a service's step: the topic of which the step deletes all records."""
 
@@ -84,7 +86,8 @@ class Plan(NamedTuple):
     for, by kind of resource, as JSON data for that kind's `check_aim`. `stage_ends`: in the plan of a whole playbook,
     the number of steps up to the end of each of its changes. `is_taken_over`: the plan rests on journal entries of
     another machine, so it is always shown and confirmed. `refusal`: why a part of the request is left out; it gives a
-    dry run its exit code, and is not stored."""
+    dry run its exit code, and is not stored. Nor are `reverts`, the warnings of journalled changes that state files
+    take back, and `unprompted_refusal`, which applies unless the operator confirms the plan at a prompt."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -101,6 +104,12 @@ class Plan(NamedTuple):
     stage_ends: tuple[int, ...] = ()
     is_taken_over: bool = False
     refusal: LogctlError | None = None
+    reverts: tuple[Consequence, ...] = ()
+    unprompted_refusal: LogctlError | None = None
+
+    @property
+    def is_of_state_files(self) -> bool:
+        return self.title.startswith(STATE_FILES_TITLE)
 
     @property
     def risk(self) -> Risk:

@@ -34,15 +34,29 @@ def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
     check = QuotaCheck(session, changed, quotas)
     yield from check.obstacles.values()
     shown = list(changed)[:_SHOWN]
+    is_alone = len(changed) == 1 and not plan.is_of_state_files
     for subject in shown:
-        rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=len(changed) == 1)
+        rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=is_alone)
         yield from (row for row in rows if row.fields.get("limit") not in check.ineffective(subject))
     if rest := [str(subject) for subject in list(changed)[_SHOWN:]]:
         names = listed(map(with_letters, rest))
         yield note("more-quotas-changed", f"the plan also changes the quotas of {names}", entities=rest)
     users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
     yield from unknown_users(plan, session, users)
-    yield from chain(check.stopped_consumers(), check.traffic(shown), check.absences())
+    traffic = _declared_traffic(check, list(changed)) if plan.is_of_state_files else check.traffic(shown)
+    yield from chain(check.stopped_consumers(), traffic, check.absences())
+
+
+def _declared_traffic(check: QuotaCheck, subjects: list[Subject]) -> Iterator[Consequence]:
+    """Yield the traffic rows for state files. Their command states no quota, so each slowed client is a warning."""
+    unshown = set(map(str, subjects[_SHOWN:]))
+    for row in check.traffic(subjects):
+        entity = row.fields.get("entity")
+        named = row._replace(message=f"{entity}: {row.message}") if entity and row.label else row
+        if row.kind == "quota-slows":
+            yield named._replace(severity=Severity.WARNING)
+        elif entity not in unshown:
+            yield named
 
 
 def check_quotas(plan: Plan, session: Session) -> Iterator[Remains]:
@@ -78,8 +92,8 @@ def _quotas_after(changed: _Changes, session: Session) -> QuotaLimits:
 def quota_rows(
     subject: Subject, limits: Mapping[str, float | None], quotas: QuotaLimits, brokers: int, *, is_alone: bool = True
 ) -> Iterator[Consequence]:
-    """Yield the rows of one changed quota. `quotas`: all quotas after the change. `is_alone`: the plan changes no other
-    quota, so the rows need not name their quota."""
+    """Yield the rows of one changed quota. `quotas`: all quotas after the change. `is_alone`: the command names only
+    this quota, so the rows need not name their quota."""
 
     def row(kind: str, label: str, message: str, **fields: Any) -> Consequence:
         text = message if is_alone else f"{with_letters(str(subject))}: {message}"

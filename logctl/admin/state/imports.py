@@ -66,6 +66,7 @@ class ApplyFiles(NamedTuple):
     parameters: Mapping[str, str]
     move_limits: MoveLimits
     set_passwords: bool = False
+    start_groups: str = "empty"
     needs_passwords: bool = True
 
     def check(self) -> None:
@@ -78,7 +79,7 @@ class ApplyFiles(NamedTuple):
         _require_apis(session, declared)
         moves = factor_changes(session, declared, self.move_limits)
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
-        state = state._replace(moves=moves, set_passwords=self.set_passwords)
+        state = state._replace(moves=moves, set_passwords=self.set_passwords, start_groups=self.start_groups)
         if moves is None:  # a move removes the throttles that earlier moves have left
             state = state._replace(cleanup=leftover_throttles(session, declared))
         if declared.topics:

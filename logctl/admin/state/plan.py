@@ -18,12 +18,12 @@ reverse. A gap in access during the change is thereby avoided where the files th
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.config_values import Types, same_value
-from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
+from logctl.admin.changes.operation import STATE_FILES_TITLE, Change, Operation, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
 from logctl.admin.configs.closing_marker import marker_of
@@ -45,9 +45,12 @@ from logctl.client.admin.users import User
 from logctl.client.names import near_names
 from logctl.common.errors import OperationFailed
 
+_PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
+
 
 class KindPlan(NamedTuple):
-    """What one kind asks for. `unverified`: warnings about declarations that are neither known to hold nor applied."""
+    """What one kind asks for. `unverified`: warnings about declarations that are neither known to hold nor applied.
+    `uncompared`: the existing users who keep their passwords."""
 
     given: list[Plan]
     taken: list[Plan]
@@ -55,6 +58,7 @@ class KindPlan(NamedTuple):
     refused: list[str]
     warnings: list[str]
     unverified: list[str]
+    uncompared: Sequence[str] = ()
 
 
 def empty_kind_plan() -> KindPlan:
@@ -97,6 +101,7 @@ class ApplyState(NamedTuple):
     set_passwords: bool = False
     cleanup: Plan = Plan("")
     temporary: TemporarySettings = TemporarySettings()
+    start_groups: str = "empty"
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -125,7 +130,7 @@ class ApplyState(NamedTuple):
         declared, snapshot = self.declared, snapshot._replace(failures={})
         parts = [
             _users(declared, snapshot, self.set_passwords),
-            _topics(declared, snapshot, self.service_topics, self.moves.factors if self.moves else (), self.temporary),
+            _topics(self, snapshot),
             KindPlan([self.cleanup._replace(warnings=())], [], [], [], [*self.cleanup.warnings], []),
             _acls(declared, snapshot),
             _quotas(declared, snapshot),
@@ -153,12 +158,18 @@ class ApplyState(NamedTuple):
         unverified = [sentence for part in parts for sentence in part.unverified]
         unverified += _uncompared_settings(self.declared, snapshot) if self.delete else ()
         steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
+        note = _unchanged_note(undeclared, unverified)
+        if names := listed(name for part in parts for name in part.uncompared):
+            sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
+            if steps or undeclared or unverified:
+                unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
+            else:
+                note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
         return Plan(
-            "make the cluster match the resources declared in the state files of "
-            + " and ".join(f"owner {owner.name}" for owner in self.declared.owners),
+            STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners),
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
-            () if steps else (_unchanged_note(undeclared, unverified),),
+            () if steps else (note,),
             (
                 *self.declared.warnings,
                 *(warning for part in parts for warning in part.warnings),
@@ -240,13 +251,8 @@ def _declared_topics(declared: Declared) -> list[_TopicItem]:
     ]
 
 
-def _topics(
-    declared: Declared,
-    snapshot: Snapshot,
-    service_topics: Mapping[str, ServiceTopic],
-    moved: Collection[str],
-    temporary: TemporarySettings,
-) -> KindPlan:
+def _topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
+    declared, service_topics, moved = state.declared, state.service_topics, state.moves.factors if state.moves else ()
     part = empty_kind_plan()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
     unverified: list[str] = []
@@ -263,8 +269,8 @@ def _topics(
             part.refused.extend(_impossible(wanted, topic, where, snapshot, moved))
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
-            wanted = _with_temporary_values(wanted, topic, temporary, snapshot.types, part)
-            _compare_topic(part, wanted, topic, snapshot)
+            wanted = _with_temporary_values(wanted, topic, state.temporary, snapshot.types, part)
+            _compare_topic(part, wanted, topic, snapshot, state.start_groups)
     if unverified:
         part.unverified.append(
             f"the declared replication factor of {listed(unverified)} is neither checked nor applied: "
@@ -384,9 +390,9 @@ def _impossible(
         yield f"{difference}: the topic changed while the plan was made, so repeat the command"
 
 
-def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot: Snapshot) -> None:
+def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot: Snapshot, start_groups: str) -> None:
     if wanted.partitions is not None and wanted.partitions > len(topic.partitions):
-        part.given.append(AddPartitions(topic.name, wanted.partitions).plan(snapshot))
+        part.given.append(AddPartitions(topic.name, wanted.partitions, start_groups=start_groups).plan(snapshot))
     if wanted.configs is None:
         return
     have = {name: value for name, value in (topic.configs or {}).items() if name not in OF_A_MOVE}
@@ -501,7 +507,7 @@ def _users(declared: Declared, snapshot: Snapshot, set_passwords: bool) -> KindP
     wanted = {item.wanted.name: item for item in declared.items if isinstance(item.wanted, DeclaredUser)}
     for name, item in wanted.items():
         _compare_user(part, item, seen.get(name), snapshot)
-    _compare_credentials(part, declared, snapshot, set_passwords)
+    part = part._replace(uncompared=_compare_credentials(part, declared, snapshot, set_passwords))
     for name in seen:
         if name not in wanted and is_undeclared(declared, part, "users", name, f"user {name}"):
             part.taken.append(users.DeleteUser(name).plan(snapshot))
@@ -550,8 +556,8 @@ def _logins(wanted: DeclaredUser, missing: list[str], user: User | None, snapsho
         now[mechanism] = credential.iterations
 
 
-def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot, set_passwords: bool) -> None:
-    """Plan the replacement of existing credentials. A cluster reports their iterations, but not their passwords."""
+def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot, set_passwords: bool) -> list[str]:
+    """Plan the replacement of existing credentials, and return the users whose declared passwords are not set."""
     seen, uncompared = users.users_seen(snapshot), []
     for _, wanted, _, entry in declared.items:
         if not isinstance(wanted, DeclaredUser) or wanted.name not in seen:
@@ -573,8 +579,4 @@ def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot,
                 part.given.append(plan._replace(warnings=(warning,)))
         elif managed:
             uncompared.append(wanted.name)
-    if uncompared:
-        part.unverified.append(
-            f"a cluster does not reveal passwords, so those declared for {listed(uncompared)} were not compared; "
-            "to apply a changed password, add --set-passwords or run `logctl user alter`"
-        )
+    return uncompared

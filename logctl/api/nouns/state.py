@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from logctl.api.exports import StateExport
 from logctl.api.plans import Plan
 from logctl.api.values import OMITTED, Files, Names, Settings, Size
@@ -19,6 +21,7 @@ class StateCommands(StateExport):
         throttle: Size | None = None,
         allow: Names = OMITTED,
         set_passwords: bool = False,
+        start_groups: Literal["empty", "all", "none"] | None = None,
     ) -> Plan:
         """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -32,5 +35,7 @@ class StateCommands(StateExport):
                 Default: auto, or none if the user may not set throttles.
             allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
             set_passwords: Also set the declared passwords of existing users, which cannot be compared.
+            start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
+                members.
         """
         return self._change("state apply", locals())

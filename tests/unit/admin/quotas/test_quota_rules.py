@@ -5,7 +5,7 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import fix_results
 
-from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.operation import STATE_FILES_TITLE, Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.clients.survey import ClientSurvey, SeenClient
 from logctl.admin.consequences import quota_check, quotas
@@ -86,7 +86,7 @@ def test_a_misleading_name_is_a_warning_unless_limits_are_only_removed(name):
 def assess(monkeypatch):
     """Return the kinds in the preview and in the final check. Ann's app writes 2,000 B/s, and reads large batches."""
 
-    def assess(wanted, stored=None, unmeasured=(), is_logctl=False):
+    def assess(wanted, stored=None, unmeasured=(), is_logctl=False, title="import"):
         stored = stored or {}
         fix_results(monkeypatch, quotas, list_quotas=[Quota(*item) for item in stored.items()], unknown_users=[])
         fix_results(
@@ -101,7 +101,7 @@ def assess(monkeypatch):
         cluster = Mock(refresh=lambda _: Mock(brokers=[1, 2]), offers=lambda _: is_logctl, by_leader=lambda p: {1: p})
         plan, session = ImportQuotas(tuple(wanted.items())).plan(seen(stored)), Mock(cluster=cluster)
         remains = {event.consequence.kind for event in quotas.check_quotas(plan, session)}
-        return {row.kind: row.severity.name for row in quotas.of_quotas(plan, session)}, remains
+        return {row.kind: row.severity.name for row in quotas.of_quotas(plan._replace(title=title), session)}, remains
 
     return assess
 
@@ -177,3 +177,8 @@ def test_clients_are_within_a_limit_only_if_all_are_known_and_unthrottled(thrott
 def test_the_advised_rate_is_for_the_largest_blocked_batch():
     [row] = oversized_batches(APP, 10, 10, "abc", {"a": 100, "b": 101, "c": 500, "d": 900})
     assert (row.fields["topics"], row.fields["batch_bytes"]) == (["b", "c"], 500)
+
+
+def test_state_files_warn_of_a_slowed_client(assess):
+    preview, _ = assess({APP: {WRITE: 1999}}, title=STATE_FILES_TITLE)
+    assert preview["quota-slows"] == "WARNING"
