@@ -1,13 +1,15 @@
 name: weekly-health-report
 description: |
-  Report the cluster's health findings, the disk usage of its brokers, and its largest topics. Changes nothing.
+  Report the health of the cluster and its groups, the brokers' disk usage, and the largest topics. Changes nothing.
 steps:
   - tell: >-
       Cluster ${cluster.id}: ${size(brokers)} broker${size(brokers) == 1 ? '' : 's'},
       ${size(topics)} topic${size(topics) == 1 ? '' : 's'},
       ${size(partitions)} partition${size(partitions) == 1 ? '' : 's'}
   - tell: >-
-      ${(!health.exists(h, h.offered) ? ['No finding'] : health.filter(h, h.offered).map(h,
+      ${causes.map(c, (c.muted_until_ms == null ? c.severity : 'muted') + ': ' + c.subject + ': ' + c.title +
+      (c.detail == '' ? '' : '; ' + c.detail)) +
+      (size(causes) == 0 && !health.exists(h, h.offered) ? ['No finding'] : health.filter(h, h.offered).map(h,
       h.severity + ': ' + h.subject + ': ' + h.sentence + ' (health check ' + h.check + ')')) +
       (health.all(h, h.offered) ? [] : ['This cluster does not offer all health checks; see `logctl cluster health`'])}
   - for_each: broker

@@ -12,6 +12,7 @@ import yaml
 from confluent_kafka import Producer
 from support.clusters.node import running_node
 from support.fixtures.playbooks import PlaybookShell
+from support.team import Operator
 
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.places import ready_made_folder
@@ -63,6 +64,19 @@ def test_the_health_report_names_checks_and_small_topics(shell: PlaybookShell, t
     assert "(health check forgotten-throttles)\n" in report
     assert "Topic small: " in report
     assert "leads 1 partition, holds 1 replica," in report
+
+
+def test_the_health_report_names_a_group_that_has_lost_records(shell: PlaybookShell, tmp_path: Path) -> None:
+    with running_node(tmp_path / "node") as node:
+        operator = Operator(node.address, tmp_path / "home")
+        operator("topic", "create", "orders", "--partitions", "1")
+        operator("record", "produce", "orders", stdin=b"a\nb\n")
+        operator("group", "reset", "late", "--topic", "orders", "--to-earliest", "-y")
+        operator("topic", "trim", "orders", "--to-latest", "-y")
+        operator("record", "produce", "orders", stdin=b"c\n")
+        report = operator("playbook", "run", "weekly-health-report").out
+    assert ": group late: " in report
+    assert "No finding" not in report
 
 
 def test_a_group_goes_to_another_topic(shell: PlaybookShell, name: str) -> None:
