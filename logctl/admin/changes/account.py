@@ -20,7 +20,7 @@ from logctl.admin.changes.events import (
     Waiting,
 )
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.outcomes import outcome, progress_text
+from logctl.admin.changes.outcomes import outcome, progress_text, repeats_outcome
 from logctl.admin.changes.preview import service_lines
 from logctl.admin.changes.snapshot import Resource
 from logctl.common.errors import DeadlineExceeded, LogctlError
@@ -87,8 +87,10 @@ class ChangeAccount:
                 f"waiting until the cluster shows the changes: {event.total - event.unseen} of {event.total} verified"
             )
         elif isinstance(event, Verified):
+            is_repeated = repeats_outcome(event, self.seen)
             self.seen.append(event)
-            self._show_result(event)
+            if not is_repeated:
+                self._show_result(event)
         else:
             self._warn_of(event)
 

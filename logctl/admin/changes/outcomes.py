@@ -3,7 +3,7 @@ partitions 3, replication factor 1')."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -29,6 +29,11 @@ def outcome(event: Verified) -> str:
     if kind in _SENTENCES:
         return _SENTENCES[kind](name, seen)
     return _described(event)
+
+
+def repeats_outcome(event: Verified, earlier: Iterable[Verified]) -> bool:
+    """Return whether an earlier event has the same sentence, as when a plan also removes a killed run's throttles."""
+    return event.change.resource.kind == "throttles" and outcome(event) in map(outcome, earlier)
 
 
 _REMOVED: Final = {

@@ -18,11 +18,13 @@ from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.outlook import fullest_disk, of_disks, of_placement
+from logctl.admin.moves.owned_throttles import SET_THROTTLES, WaveThrottle
 from logctl.admin.moves.reassignments import MOVES, held, targets_in
 from logctl.admin.topics.min_isr import planned_min_isr
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.errors import LogctlError
 
 _FEW_PARTITIONS: Final = 20
 """Up to this number, the grid of a single topic tells what each broker gets."""
@@ -57,8 +59,24 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from blocked_writes([*moves.values()], facts.min_isr)
     waves = [[moves[place] for place in targets_in(arguments) if place in moves] for arguments in steps]
     unsized = {place for place in moves.keys() & present.keys() if place not in facts.sizes}
-    yield _copies(waves, steps[0].get("throttle"), unsized)
+    throttle = steps[0].get("throttle")
+    if throttle and (rate := _operator_rate(plan, throttle, session)):
+        message = f"the throttle was set to {rate_text(rate)}, which replaces the planned rate"
+        yield note("throttle-replaced", f"{message} of {rate_text(throttle['bytes_per_s'])}", bytes_per_second=rate)
+        throttle = {"bytes_per_s": rate}
+    yield _copies(waves, throttle, unsized)
     yield from of_disks([*moves.values()], facts)
+
+
+def _operator_rate(plan: Plan, throttle: Mapping[str, Any], session: Session) -> int | None:
+    """Return the rate that an operator has set since a resumed plan set its throttle, if that can be read."""
+    if any(step.action == SET_THROTTLES for step in plan.steps):
+        return None
+    deadline = session.deadline.at_most(session.deadline.left_s / 3)
+    try:
+        return WaveThrottle(session.cluster, [], throttle).read_operator_rate(deadline)
+    except LogctlError:
+        return None
 
 
 @notes_only

@@ -15,6 +15,7 @@ STUCK_AFTER_S: Final = 25.0
 """More than two windows of a throttle."""
 _WINDOW_S: Final = 3 * STUCK_AFTER_S
 _SHORTEST_S: Final = 0.5
+_THROTTLE_WINDOW_S: Final = 11.0
 _SETTLED_S: Final = 5.0
 _MARGIN: Final = 0.2
 
@@ -59,14 +60,18 @@ class CopyHistory:
 
     @property
     def rate(self) -> float | None:
+        """None as well if nothing was copied in a sample that may lie between two bursts."""
         if self._span_s < _SHORTEST_S:
             return None
-        return max(0, self._looks[-1].copied_bytes - self._looks[0].copied_bytes) / self._span_s
+        copied_bytes = max(0, self._looks[-1].copied_bytes - self._looks[0].copied_bytes)
+        return copied_bytes / self._span_s if copied_bytes or self._span_s > _THROTTLE_WINDOW_S else None
 
     @property
     def growth(self) -> float:
         """Of what there is to copy."""
-        return 0.0 if self.rate is None else (self._looks[-1].total_bytes - self._looks[0].total_bytes) / self._span_s
+        if self._span_s < _SHORTEST_S:
+            return 0.0
+        return (self._looks[-1].total_bytes - self._looks[0].total_bytes) / self._span_s
 
     def time_left(self, by_throttle_s: float | None = None) -> TimeLeft | None:
         """`by_throttle_s`: what the throttle permits; the first seconds under it say little."""

@@ -86,6 +86,9 @@ class ListedProgress(TypedDict):
     throttle_bytes_per_second: int | None
     stuck: Annotated[str | None, "why the reassignment cannot finish; null: not stuck"]
     throttled_topics: Annotated[list[str], "reassigned topics that are still throttled although no partition is moving"]
+    interrupted_plan: Annotated[
+        str | None, "id for `logctl audit resume`, if partitions still move although their command has ended; else null"
+    ]
     moves: list[ListedMove]
 
 

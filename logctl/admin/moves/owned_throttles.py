@@ -302,6 +302,11 @@ class WaveThrottle:
         }
         return now
 
+    def read_operator_rate(self, deadline: Deadline) -> int | None:
+        """Read the throttle settings, and return `operator_rate`."""
+        self._read(deadline)
+        return self.operator_rate
+
     def begin(self, deadline: Deadline) -> None:
         """Throttle the wave's replicas, at the rate that an earlier wave or an operator has left."""
         now = self._read(deadline)

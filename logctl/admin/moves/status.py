@@ -26,6 +26,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed
 
 _SAMPLE_S: Final = 2.0
+_JOURNAL_EVERY_S: Final = 5.0
 _WHOLE_CLUSTER: Final = NamedReassignment("cluster", (), None)
 
 
@@ -40,9 +41,11 @@ class ReassignmentStatus:
     """`with_others`: partitions that are moving count even if they are not of this reassignment."""
 
     def __init__(self, reassignment: NamedReassignment, *, with_others: bool) -> None:
-        self._name, self._targets, _ = reassignment
+        self._name, self._targets, self._record = reassignment
         self._places = None if with_others else [target.place for target in self._targets]
         self._monitor = MoveMonitor()
+        self._interrupted_ids: set[str] = set()
+        self._next_journal_read = Deadline(0.0)
 
     def sample(self, cluster: Cluster, deadline: Deadline) -> None:
         """Look and wait, so that the next look has rates."""
@@ -76,8 +79,20 @@ class ReassignmentStatus:
             "throttle_bytes_per_second": seen.throttle_bytes_per_s,
             "stuck": seen.stuck or None,
             "throttled_topics": sorted(replication_throttles(cluster, topics, deadline).topics) if topics else [],
+            "interrupted_plan": self._interrupted_plan(seen, cluster, deadline),
             "moves": [move_listing.listed(one) for one in seen.moves],
         }
+
+    def _interrupted_plan(self, seen: RunningMoves, cluster: Cluster, deadline: Deadline) -> str | None:
+        """Return the plan's id if its partitions are moving while no process carries out the plan."""
+        wanted = {target.place: target.replicas for target in self._targets}
+        if self._record is None or not any(wanted.get(move.rest.place) == move.rest.after for move in seen.moves):
+            return None
+        if self._next_journal_read.expired:
+            unfinished = unfinished_reassignments(cluster, deadline)
+            self._interrupted_ids = {record.plan_id for record in unfinished if not record.running}
+            self._next_journal_read = Deadline(_JOURNAL_EVERY_S)
+        return self._record.plan_id if self._record.plan_id in self._interrupted_ids else None
 
 
 class ReassignmentWatch:

@@ -24,6 +24,11 @@ def test_records_that_are_written_meanwhile_count():
     assert history(30, 10, 10).time_left() == (40, 32, 48)
 
 
+def test_a_short_sample_between_two_bursts_has_no_rate():
+    assert [history(0, 5, seconds).rate for seconds in (2, 12)] == [None, 0]
+    assert history(0, 5, 2).growth == 5
+
+
 def test_a_first_burst_does_not_shorten_the_estimate():
     assert history(100, 0, 6).time_left(by_throttle_s=50).likely_s == 50
 
