@@ -24,11 +24,13 @@ from logctl.admin.changes.listing import (
 from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
+from logctl.admin.listings.setting_values import with_units
 from logctl.admin.wording import with_letters
 from logctl.cli.audit_rules import rules_command
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
 from logctl.cli.shell.registered import add_changes
+from logctl.common.errors import Declined, OperationFailed, StalePlan
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -95,7 +97,7 @@ SHOWN = Listing(
         plain("STATE", "state"),
         plain("RISK", "risk"),
         Column("UNDO", lambda step: plain_cell(step["undo"] is not None)),
-        plain("WHAT", "sentence", prose=True),
+        Column("WHAT", lambda step: with_units(step["sentence"]), value=lambda step: step["sentence"], prose=True),
         plain("WAY-BACK", "undo", wide=True, prose=True),
         Column("ERROR", lambda step: "; ".join(step["errors"]) or None, wide=True, prose=True),
     ),
@@ -290,7 +292,14 @@ def _carry_out(
 
     with connected(journalled_target(call.target, record), call.timeout) as session:
         current = record if record.is_foreign else current_record(session, record, wanted)
-        return carry_out(plan(session, current, Origin(call.flags.command)), call.flags)
+        try:
+            run = plan(session, current, Origin(call.flags.command))
+        except (Declined, OperationFailed, StalePlan) as error:
+            if wanted == "last" and record.is_shared:
+                meaning = "'last' is this machine's last change; `logctl audit list` has the ids of everyone's changes"
+                error.hint = "; ".join(filter(None, [error.hint, meaning]))
+            raise
+        return carry_out(run, call.flags)
 
 
 def _candidates(call: CommonOptions, wanted: str, *, for_undo: bool) -> History:

@@ -19,7 +19,7 @@ from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
-from logctl.admin.listings.setting_values import with_units
+from logctl.admin.listings.setting_values import readable_value, with_units
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
 from logctl.admin.wording import counted, listed
@@ -33,6 +33,8 @@ _ALTERED_SHOWN: Final = 5
 _TITLE_CELLS: Final = 100
 _TABLED_NOUNS: Final = {"config.change": "settings", "group.set_offsets": "offsets"}
 _IN_GROUP_TABLE: Final = ("offsets-lost", "more-groups-changed")
+_OFFSET_ACTIONS: Final = ("group.delete", "group.set_offsets")
+"""These actions destroy only offsets, which their undo restores."""
 INDENT: Final = "  "
 SHELL_HINT: Final = "-v shows all"
 
@@ -187,7 +189,7 @@ def verdict_of(plan: Plan) -> str:
     final = irreversible_steps(plan)
     if len(final) == len(plan.steps):
         undo = "cannot be undone"
-    elif plan.risk is Risk.DESTRUCTIVE:
+    elif any(step.risk is Risk.DESTRUCTIVE and step.action not in _OFFSET_ACTIONS for step in plan.steps):
         undo = "undo does not restore data"
     else:
         undo = "can be undone in part" if final else "can be undone"
@@ -377,8 +379,16 @@ def _difference(change: Change) -> Iterator[PreviewLine]:
         after = {key: None for key, value in before.items() if value is not None}
     for key, value in after.items():
         if value is None:
-            yield diff_line(f"- {key}: {before.get(key)}", INDENT)
+            yield diff_line(f"- {key}: {_values_text(key, before.get(key))}", INDENT)
         elif before.get(key) is None:
-            yield diff_line(f"+ {key}: {value}", INDENT)
+            yield diff_line(f"+ {key}: {_values_text(key, value)}", INDENT)
         elif before[key] != value:
-            yield diff_line(f"~ {key}: {before[key]} -> {value}", INDENT)
+            yield diff_line(f"~ {key}: {_values_text(key, before[key], value)}", INDENT)
+
+
+def _values_text(field: str, *values: object) -> str:
+    """Return the exact values of a field, and those of a setting also with units: '60000 -> 1000 (1 min -> 1 s)'."""
+    exact = " -> ".join(map(str, values))
+    group, _, setting = field.partition(".")
+    readable = " -> ".join(readable_value(setting, text) or text for text in map(str, values))
+    return f"{exact} ({readable})" if group == "configs" and readable != exact else exact

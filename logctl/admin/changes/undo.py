@@ -80,7 +80,7 @@ class UndoPlan(NamedTuple):
             title=f"{undo.title}, to undo {record.plan_id}",
             summary=undo.warnings,
             warnings=due.warnings,
-            notes=() if undo.steps else (f"plan {record.plan_id} has nothing to undo",),
+            notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
         )
         return with_claimed_author(undo, record)
 
@@ -107,7 +107,7 @@ class UndoPlan(NamedTuple):
                 _reversed_change(change, state_of(snapshot, change.resource), self.record) for change in changes
             ),
             steps=tuple(_undo_step(plan, _in_present_order(step, snapshot)) for step in kept),
-            notes=() if steps else (f"plan {self.record.plan_id} has nothing to undo",),
+            notes=() if steps else (self._nothing_to_undo(plan, snapshot),),
             warnings=tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
@@ -119,6 +119,15 @@ class UndoPlan(NamedTuple):
             if any(change.resource.kind == "tier" for change in changes)
             else undo
         )
+
+    def _nothing_to_undo(self, plan: Plan, snapshot: Snapshot) -> str:
+        """Return the note of an undo without steps, with the reason."""
+        had_effect = any(
+            change.resource in self.record.verified and change.before != change.after for change in plan.changes
+        )
+        is_reverted = had_effect and not vanished_warnings(plan, snapshot)
+        reason = "a later change has already reverted the plan" if is_reverted else "none of its steps is in effect"
+        return f"plan {self.record.plan_id} has nothing to undo: {reason}"
 
     def _as_created(self, change: Change) -> Change:
         """Return a topic's creation with its verified result, which lacks whatever the cluster has ignored."""

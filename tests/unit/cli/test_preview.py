@@ -64,6 +64,7 @@ def test_consequences_stand_between_title_and_steps_and_nothing_is_said_twice() 
         ((step(),), "can be undone"),
         ((step(), step(undo=None)), "can be undone in part"),
         ((step(risk=Risk.DESTRUCTIVE),), "destructive, undo does not restore data"),
+        ((step(risk=Risk.DESTRUCTIVE)._replace(action="group.delete"),), "destructive, can be undone"),
         ((step(risk=Risk.DISRUPTIVE, undo=None),), "disruptive, cannot be undone"),
     ],
 )
@@ -112,7 +113,7 @@ def test_settings_have_units_and_the_raw_difference_needs_verbose() -> None:
         "retention.ms   (default)   30 d",
         "segment.bytes  1073741824  1073741825",
     ]
-    raw = "topic orders\n  ~ partitions: 1 -> 3\n  - configs.a: 1\n  + configs.retention.ms: 2592000000\n"
+    raw = "topic orders\n  ~ partitions: 1 -> 3\n  - configs.a: 1\n  + configs.retention.ms: 2592000000 (30 d)\n"
     assert raw in plan_text(plan, verbose=True)
 
 

@@ -20,7 +20,7 @@ from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.changes.state_check import about, flat
-from logctl.admin.changes.team.shared_actions import can_take_over
+from logctl.admin.changes.team.shared_actions import action_text, can_take_over
 from logctl.admin.plugins import declarations
 from logctl.admin.wording import listed
 from logctl.common.errors import Declined, OperationFailed
@@ -90,7 +90,10 @@ def claimed_plan(record: JournalledPlan) -> Plan:
     plan = record.plan()
     if not can_take_over(record.document):
         raise OnlyListed(record, (step.action for step in plan.steps))
-    steps = (step._replace(sentence=f"run step {number} ({step.action})") for number, step in enumerate(plan.steps, 1))
+    steps = (
+        step._replace(sentence=f"{action_text(step.action)} (step {number})")
+        for number, step in enumerate(plan.steps, 1)
+    )
     return Plan(f"resume {record.plan_id}", plan.changes, tuple(steps), cluster_id=plan.cluster_id, wants=plan.wants)
 
 

@@ -15,6 +15,7 @@ from logctl.admin.changes.team import lease_wait
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.sharing.lease import leased
 from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
+from logctl.client.admin.partitions import alter_reassignments
 from logctl.local.local_nodes import nodes_in
 
 SETTINGS = {
@@ -108,6 +109,7 @@ def test_a_repeated_job_waits_for_the_lease_of_the_killed_job(team, address, tmp
         repeated = job.run(line)
     assert (repeated.code, open_work(address)) == (0, []), repeated.err
     assert f"holds the lease of {plan_id}" in repeated.err
+    assert (repeated.out + repeated.err).count("throttles of the reassignment are removed") == 1
     for operator in team:
         for words in (["list"], ["status"], ["status", plan_id]):
             assert "resume" not in operator("reassign", *words).out
@@ -120,6 +122,49 @@ def test_an_abandoned_move_is_named_by_its_id_and_before_its_throttle(team):
     [health] = bob.json("cluster", "health", code=None)["clusters"]
     assert [cause["kind"] for cause in health["causes"]][:2] == ["change-abandoned", "throttle-left"]
     bob("audit", "resume", plan_id, "-y")
+
+
+def test_an_abandoned_move_that_still_copies_is_named_and_previewed_at_its_present_rate(team, address):
+    ann, bob = team
+    plan_id = abandoned_move(ann, "slow", "reassign move slow --to 2 --throttle 20KiB -y")
+    ann("record", "produce", "slow", stdin=b"\n".join(os.urandom(20_000).hex().encode() for _ in range(200)))
+    ann("config", "set", "--topic", "slow", "follower.replication.throttled.replicas=0:2", "-y")
+    with open_session(ClusterTarget(address), 30) as session:
+        alter_reassignments(session.cluster, {("slow", 0): [2]}, session.deadline)
+    bob("reassign", "throttle", "set", "30KiB", "-y")
+    for operator in team:
+        status = operator("reassign", "verify", plan_id, code=6).out
+        assert ": moving" in status
+        assert f"`logctl audit resume {plan_id}`" in status
+        assert " at 30.0 KiB/s" in operator("audit", "resume", plan_id, "--dry-run").out
+    bob("reassign", "throttle", "set", "1GiB", "-y")
+    bob("audit", "resume", plan_id, "-y")
+
+
+def test_a_refused_undo_explains_last_and_names_the_step_in_words(team):
+    ann, bob = team
+    ann("topic", "create", "grown", "--partitions", "1")
+    plan_id = ann.json("topic", "alter", "grown", "--partitions", "2", "-y")["id"]
+    assert "this machine's last change" in ann("audit", "undo", "last", "-y", code=1).err
+    assert "add partitions (step 1)" in bob("audit", "undo", plan_id, "-y", code=1).err
+
+
+def test_a_withheld_step_is_shown_in_words(team):
+    ann, bob = team
+    ann("user", "create", "mail", "--password", "-", "-y", stdin=b"a long password")
+    plan_id = ann.json("audit", "show", "last")["plans"][0]["name"]
+    assert "set a password (user mail)" in bob("audit", "show", plan_id).out
+
+
+def test_a_reverted_change_is_shown_with_units_and_needs_no_undo(team):
+    ann, _ = team
+    ann("topic", "create", "reverted")
+    ids = [ann.json("config", "set", "--topic", "reverted", f"retention.ms={days}d", "-y")["id"] for days in (8, 9, 8)]
+    for operator in team:
+        shown = operator("audit", "show", ids[1]).out
+        assert "691200000 -> 777600000 (8 d -> 9 d)" in shown
+        assert "retention.ms=777600000 (9 d)" in shown
+        assert "a later change has already reverted" in operator("audit", "undo", ids[1], "-y").err
 
 
 def test_a_refused_undo_names_the_value_that_the_plan_left(team):

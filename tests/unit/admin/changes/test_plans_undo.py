@@ -118,7 +118,7 @@ def test_a_step_that_was_begun_but_not_done_needs_no_undo() -> None:
     back = UndoPlan(record(plan, {0: "done", 1: "begun"})).plan(seen(a=RED, b=WHITE))
     assert [step.sentence for step in back.steps] == ["paint a white"]
     nothing = UndoPlan(record(plan, {0: "begun"})).plan(seen(a=WHITE, b=WHITE))
-    assert (nothing.steps, nothing.notes) == ((), ("plan 1ngc has nothing to undo",))
+    assert (nothing.steps, nothing.notes) == ((), ("plan 1ngc has nothing to undo: none of its steps is in effect",))
 
 
 def test_only_changed_resources_are_undone() -> None:
