@@ -6,7 +6,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.groups.expiry_listing import EXPIRY_COLUMNS, ExpiryField, expiry_clauses, expiry_item
-from logctl.admin.groups.lag.words import STALL_ADVICE, Level, Progress, Word, level_of, remedy_of, state_of
+from logctl.admin.groups.lag.words import (
+    FASTER_CONSUMERS,
+    STALL_ADVICE,
+    Level,
+    Progress,
+    Word,
+    level_of,
+    remedy_of,
+    state_of,
+)
 from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
     DETAIL_COLUMNS,
@@ -334,6 +343,8 @@ def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) ->
         return STALL_ADVICE[verdict.progress]
     if entry is None:
         return None
+    if verdict.word in ("behind", "falling-behind") and not entry.is_shared and group.is_fully_scaled:
+        return FASTER_CONSUMERS
     return remedy_of(verdict.word, group.group.name, entry.topic, entry.partition, entry.is_shared)
 
 

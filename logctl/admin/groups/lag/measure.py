@@ -148,6 +148,12 @@ class GroupLag(NamedTuple):
     statuses: tuple[TopologyStatus, ...] = ()
 
     @property
+    def is_fully_scaled(self) -> bool:
+        """Return whether each partition has a member of its own, so that a further member would be idle."""
+        count = len(self.partitions)
+        return len(self.group.members) >= count == len({row.member.member_id for row in self.partitions if row.member})
+
+    @property
     def total(self) -> int | None:
         """Return the sum of the known lags, 0 if there is nothing to read, or None if no lag is known."""
         known = [lag for entry in self.partitions if (lag := entry.lag) is not None]

@@ -29,6 +29,7 @@ _LEVELS: Final[Mapping[str | None, Level | None]] = {
 }  # fmt: skip
 
 MORE_CONSUMERS: Final = "add consumers, up to the number of partitions, or raise their quota"
+FASTER_CONSUMERS: Final = "speed up the consumers, or add partitions: each partition has a consumer of its own"
 _REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
     "unsubscribed": ("start the topic's consumer, or drop its offsets", "group delete-offsets GROUP --topic TOPIC"),
     "behind": (MORE_CONSUMERS, ""),

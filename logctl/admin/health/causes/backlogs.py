@@ -122,6 +122,7 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             _is_committing(lag, verdicts),
             low_quota,
             lag.total,
+            lag.is_fully_scaled,
         )
         for lag, _, verdicts, quota, low_quota in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))

@@ -89,6 +89,8 @@ class Backlog(NamedTuple):
     """A quota below the writes, which the stalled group is not known to use up."""
     total_lag: int | None = None
     """The lag of the whole group, including the partitions in which the group keeps up."""
+    is_fully_scaled: bool = False
+    """Each partition has a member of its own."""
 
     def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""

@@ -10,7 +10,13 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
-from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS, STALL_ADVICE
+from logctl.admin.groups.lag.words import (
+    FASTER_CONSUMERS,
+    FEWER_REDELIVERIES,
+    MORE_CONSUMERS,
+    MORE_MEMBERS,
+    STALL_ADVICE,
+)
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
 from logctl.admin.health.causes.emergency_limits import restoring_remedies
 from logctl.admin.health.causes.evidence import Backlog, Evidence
@@ -19,7 +25,7 @@ from logctl.admin.health.causes.expiry import expiry_threats
 from logctl.admin.health.causes.group_setup import setup_causes
 from logctl.admin.health.causes.hooks import GroupAdvice
 from logctl.admin.health.causes.merging import with_groups_merged
-from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
+from logctl.admin.health.causes.model import SHOW_HISTORY, Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
 from logctl.admin.listings.units import duration_text, rate_count_text
@@ -63,7 +69,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
             _date(standing, evidence, backlog)
         if standing and not backlog.partitions[0][0].is_shared:
             history = ["group", "history", *positional(backlog.group)]
-            standing["remedies"].append(read_remedy("show the group's history", history))
+            standing["remedies"].append(read_remedy(SHOW_HISTORY, history))
         expiring = expiring_offsets(evidence, backlog)
         for found in filter(None, (standing, losing, expiring, _redelivering(backlog), _unsubscribed(whole))):
             found["extent_text"] = found["extent_text"] or _lag_text(whole)
@@ -306,13 +312,14 @@ def _growth(stuck: Sequence[Judged]) -> float:
 
 def _unread_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:
     unread, growth = backlog.unread(stuck), _growth(stuck)
+    return unread.text + (f" (+{rate_count_text(growth)})" if growth else _age_text(evidence, stuck))
+
+
+def _age_text(evidence: Evidence, stuck: Sequence[Judged]) -> str:
     first = _oldest(stuck)[0]
     oldest_ms, mark = first.oldest_ms, "~" if first.is_age_estimated else ""
-    if growth:
-        return f"{unread.text} (+{rate_count_text(growth)})"
     oldest = "the oldest at least" if any(entry.share.front_until is not None for entry, _ in stuck) else "the oldest"
-    age = "" if oldest_ms is None else f", {oldest} {mark}{duration_text(max(0, evidence.now_ms - oldest_ms))} old"
-    return f"{unread.text}{age}"
+    return "" if oldest_ms is None else f", {oldest} {mark}{duration_text(max(0, evidence.now_ms - oldest_ms))} old"
 
 
 def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
@@ -388,7 +395,8 @@ def _slow(evidence: Evidence, backlog: Backlog) -> Cause | None:
     unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
     is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
     progress, burst = slow[0][1].progress, burst_text(evidence, backlog.group)
-    hint = MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS
+    hint = MORE_MEMBERS if slow[0][0].is_shared else FASTER_CONSUMERS if backlog.is_fully_scaled else MORE_CONSUMERS
+    detail = unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else "") + _age_text(evidence, slow)
     if not is_growing:
         hint += f"; if the group is late by design, {_delay_advice(backlog)}"
     return cause(
@@ -396,7 +404,7 @@ def _slow(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} {_STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
-        (f"{burst}; " if burst else "") + unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
+        f"{burst}; {detail}" if burst else detail,
         hint=STALL_ADVICE.get(progress, hint),
         effects=_partition_effects(slow),
     )

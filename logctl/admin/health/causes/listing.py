@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
-from logctl.admin.health.causes.merging import split_retired, with_groups_merged
+from logctl.admin.health.causes.merging import split_retired, with_groups_merged, without_repeats
 from logctl.admin.health.causes.model import Cause, is_unchecked
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import iso_time
 from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
@@ -127,7 +128,15 @@ def folded(view: View, findings: Sequence[HealthFinding]) -> View:
 
 def _shown_causes(item: Mapping[str, Any]) -> tuple[list[Cause], list[str]]:
     causes, retired = split_retired([cause for cause in item["causes"] if not cause["muted_until_ms"]])
-    return list(with_groups_merged(causes)), retired
+    return list(without_repeats(with_groups_merged(map(_dated, causes)))), retired
+
+
+def _dated(cause: Cause) -> Cause:
+    """Return a group's cause with its beginning in the detail."""
+    if not (cause["kind"].startswith("group-") and cause["since_ms"]):
+        return cause
+    since = f"{iso_time(cause['since_ms'])[:16]}Z{' or earlier' if cause['may_be_older'] else ''}"
+    return {**cause, "detail": f"{cause['detail']}; since {since}"}
 
 
 def _health_headline(item: Mapping[str, Any]) -> str:
@@ -160,7 +169,14 @@ def _verdict_line(item: Mapping[str, Any]) -> str:
     muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
     has_gaps = item["verdict"] == "healthy" and any(map(is_unchecked, item["causes"]))
     status = "partly unchecked" if has_gaps else item["verdict"]
-    return f"cluster {item['name']} is {status}: {size}, {counted(len(item['checks']), 'check')}{muted}"
+    checks = counted(len(item["checks"]), "check")
+    return f"cluster {item['name']} is {status}: {size}, {checks}{muted}{_attention_text(item['causes'])}"
+
+
+def _attention_text(causes: Sequence[Cause]) -> str:
+    """Count the causes that are neither notes nor muted. Names no severity, which scripts would take for a verdict."""
+    count = sum(cause["severity"] != "info" and not cause["muted_until_ms"] for cause in causes)
+    return f"; {counted(count, 'problem')} {'needs' if count == 1 else 'need'} attention" if count else ""
 
 
 def _cause_lines(cause: Cause) -> Iterator[str]:

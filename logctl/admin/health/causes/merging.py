@@ -9,7 +9,7 @@ from operator import itemgetter
 from typing import Final
 
 from logctl.admin.groups.expiry_listing import time_left_text
-from logctl.admin.health.causes.model import UNCHECKED_MARK, Cause, cause, read_remedy
+from logctl.admin.health.causes.model import SHOW_HISTORY, UNCHECKED_MARK, Cause, cause, read_remedy
 from logctl.admin.wording import listed
 
 _SHOWN_GROUPS: Final = 5
@@ -41,6 +41,20 @@ def with_groups_merged(causes: Iterable[Cause]) -> Iterator[Cause]:
         if kind in _PLURAL_TITLES and len(alike) > _SHOWN_GROUPS + 1:
             alike[_SHOWN_GROUPS:] = [_merged(alike[_SHOWN_GROUPS:])]
         yield from alike
+
+
+def without_repeats(causes: Iterable[Cause]) -> Iterator[Cause]:
+    """Yield the causes. A running group with an earlier group's hint refers to that hint, and lists no partitions."""
+    first_groups: dict[str, str] = {}
+    for entry in causes:
+        group = first = _group_of(entry)
+        if entry["kind"] in _DETAILED_KINDS and entry["subject"] != "cluster" and entry["hint"]:
+            first = first_groups.setdefault(entry["hint"].replace(f" {group} ", " GROUP "), group)
+        if first == group:
+            yield entry
+        else:
+            remedies = [remedy for remedy in entry["remedies"] if remedy["label"] != SHOW_HISTORY]
+            yield {**entry, "effects": [], "hint": f"as for group {first}", "remedies": remedies}
 
 
 def split_retired(causes: Sequence[Cause]) -> tuple[list[Cause], list[str]]:

@@ -17,10 +17,11 @@ KINDS: Final = (
     "disk-filling",
     "transaction-hanging",
     "transaction-open",
+    "change-abandoned",
+    "group-losing-records",
     "group-stalled",
     "group-window-full",
     "group-not-ready",
-    "group-losing-records",
     "group-offsets-expiring",
     "group-dead-letters",
     "group-gave-up",
@@ -33,7 +34,6 @@ KINDS: Final = (
     "tier-failing",
     "tier-behind",
     "certificate-expiring",
-    "change-abandoned",
     "throttle-left",
     "other",
     *SERVICE_KINDS,
@@ -48,6 +48,7 @@ else:
 Level = Literal["critical", "warning", "info"]
 LEVELS: Final[tuple[Level, ...]] = ("critical", "warning", "info")
 UNDO: Final = "audit undo"
+SHOW_HISTORY: Final = "show the group's history"
 UNCHECKED_MARK: Final = " (unchecked)"
 
 

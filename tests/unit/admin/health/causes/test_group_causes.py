@@ -25,11 +25,12 @@ from logctl.admin.groups.lag.alerts import worst_first
 from logctl.admin.groups.lag.measure import GroupLag, ShareState
 from logctl.admin.groups.offset_expiry import OffsetExpiry
 from logctl.admin.groups.streams_status import TopologyStatus
-from logctl.admin.health.causes.backlogs import UnassignedGroups
+from logctl.admin.health.causes.backlogs import UnassignedGroups, backlogs_of
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.health.causes.listing import HEALTH, health_item
 from logctl.admin.health.causes.merging import split_retired
+from logctl.admin.health.causes.model import cause as new_cause
 from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
@@ -368,3 +369,25 @@ def test_a_stopped_group_counts_also_its_recent_backlogs():
     [cause] = causes(backlogs=[stopped._replace(partitions=((entry, verdict), recent))])
     assert (cause["detail"], cause["extent_text"]) == ("no members, 2,000 records unread (+8/s)", "lag 2,000")
     assert len(cause["effects"]) == 2
+
+
+def test_the_text_counts_problems_leads_with_losses_and_does_not_repeat_itself():
+    groups = [backlog("stalled", name=f"app{n}", still_s=300) for n in range(3)] + [
+        backlog("stopped", member=None, start=5100)
+    ]
+    work = new_cause("change-abandoned", "warning", "change 1", "A change is unfinished", "")
+    text = "\n".join(health_lines(causes(backlogs=groups, unfinished_work=[work])))
+    assert re.match(r"cluster .* is healthy: .*; 5 problems need attention\n", text)
+    assert text.index("unfinished") < text.index("has lost") < text.index("is stalled")
+    parts = "is stalled", "; since ", "hint: as for group app0", "unread from offset"
+    assert [text.count(part) for part in parts] == [3, 3, 2, 1]
+
+
+@pytest.mark.parametrize(("partitions", "advice"), [(1, "speed up the consumers"), (2, "add consumers")])
+def test_a_late_group_has_an_age_and_gets_more_consumers_only_if_they_would_read(partitions, advice):
+    [(entry, verdict)] = backlog("behind", rates=(4.0, 4.0), age_ms=45_000).partitions
+    rows = [entry._replace(partition=number) for number in range(partitions)]
+    group = Group(*[None] * len(Group._fields))._replace(name="fraud", members=(MEMBER,))
+    [cause] = causes(backlogs=backlogs_of([(GroupLag(group, rows), verdict, [verdict] * partitions, None, None)]))
+    assert cause["detail"].endswith("unread, the oldest 45 s old")
+    assert cause["hint"].startswith(advice)
