@@ -59,6 +59,8 @@ class Chart(NamedTuple):
     curves: Sequence[Curve]
     remarks: Sequence[Span] = ()
     is_live: bool = False
+    mean_s: float = 0.0
+    """The heading shows the mean of this many seconds, not the newest value."""
 
     def lines(self, window: TimeWindow, marks: Sequence[TimeMark], width: int, height: int) -> list[Line]:
         """Draw the chart in exactly `height` lines, up to its newest value."""
@@ -95,7 +97,7 @@ class Chart(NamedTuple):
         """Return the title with the present values, or with the values at the cursor."""
         figures: list[Span] = []
         for (series, role, name), sample in zip(self.curves, _SAMPLES, strict=False):
-            value = series.newest
+            value = series.recent_mean(self.mean_s) if self.mean_s and cursor_s is None else series.newest
             if cursor_s is not None and series.after(cursor_s).times_s:
                 [value] = self.unit.columns(series, [cursor_s - _INSTANT_S, cursor_s])
             figures += [(f"  {sample} {name} " if name else "  ", _ROLES[role])]

@@ -64,6 +64,10 @@ class Series(NamedTuple):
             columns.append(total / known_s if known_s else None)
         return tuple(columns)
 
+    def recent_mean(self, span_s: float) -> float | None:
+        """Return the mean of the last seconds, or None if the series ends in a gap."""
+        return None if self.newest is None else self.means([self.times_s[-1] - span_s, self.times_s[-1]])[0]
+
     def peaks(self, bounds_s: Sequence[float]) -> tuple[float | None, ...]:
         """Return the highest value between each two of these ascending times."""
         columns: list[float | None] = []

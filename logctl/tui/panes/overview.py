@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import rate_text
 from logctl.tui.charts.drawing import PER_SECOND, Chart, ChartSet, Curve
@@ -13,9 +13,12 @@ from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.past import cluster_past, group_past, lag_pasts
 from logctl.tui.data.sources import HEALTH, LAG
 from logctl.tui.data.store import ReadingStore
-from logctl.tui.data.trends import SPAN_S, TOTAL
+from logctl.tui.data.trends import BROKER_IN, BROKER_OUT, SPAN_S, TOTAL
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Span
+
+_MEAN_S: Final = 30.0
+"""Records and bytes are read at different times, so only their means over several reads agree."""
 
 
 class OverviewCharts(NamedTuple):
@@ -46,6 +49,7 @@ class OverviewCharts(NamedTuple):
             PER_SECOND,
             [Curve(rates, "writes")],
             [*loading_remarks(store, source), *age_remarks(store, rates), *(() if topic else self._byte_rates())],
+            mean_s=0.0 if topic else _MEAN_S,
         )
         charts, marks, notes = (
             ChartSet((), time_marks(store)) if group is None else group_charts(store, group, f"Lag of {group}")
@@ -54,11 +58,15 @@ class OverviewCharts(NamedTuple):
 
     def _byte_rates(self) -> Sequence[Span]:
         facts = {} if self.store.is_stale(HEALTH) else self.store.value(HEALTH.name).facts
-        return [
-            (f"{direction} {rate_text(rate)}{'+' if facts.get(f'bytes_{direction}_is_partial') else ''}", MUTED)
-            for direction in ("in", "out")
-            if (rate := facts.get(f"bytes_{direction}_per_s")) is not None
-        ]
+        brokers, texts = facts.get("broker_figures") or (), []
+        for direction, figure in (("in", BROKER_IN), ("out", BROKER_OUT)):
+            if facts.get(figure.field) is not None:
+                trend = self.store.trend(figure)
+                rate = round(sum(trend.series(broker["name"]).recent_mean(_MEAN_S) or 0 for broker in brokers))
+                texts.append(
+                    f"{direction} {rate_text(rate)}{'+' if facts.get(f'bytes_{direction}_is_partial') else ''}"
+                )
+        return [(text, MUTED) for text in (*texts, f"{_MEAN_S:.0f} s mean")]
 
 
 def group_of_cause(cause: Item) -> str | None:

@@ -22,7 +22,7 @@ from logctl.tui.panes.group import lag_shares, lag_tables
 from logctl.tui.view import Detail, Page, ResourceView
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, MUTED, TableColumn, figure, listed
 from logctl.tui.widgets.styled import wrapped
-from logctl.tui.widgets.verdicts import behind_style, lag_state, verdict_lines, verdict_style
+from logctl.tui.widgets.verdicts import behind_style, group_rank, lag_state, verdict_lines, verdict_style
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -81,7 +81,7 @@ def _reset(items: Sequence[Item]) -> Mapping[str, Any]:
 class GroupsView(ResourceView):
     name = "groups"
     title = "Groups"
-    sorted_by = ("LAG", True)
+    sorted_by = ("VERDICT", True)
     has_charts = True
     actions = (
         opens("groups.lag", "Partitions", "lag", "enter"),
@@ -131,6 +131,7 @@ class GroupsView(ResourceView):
         ) -> TableColumn:
             return figure(of_lag[title]._replace(spare=spare, wide=wide), self.store, LAG.name, style)
 
+        verdict = figure(Column("VERDICT", lag_state, spare=ESSENTIAL), self.store, LAG.name, verdict_style)
         return [
             listed(of_group["NAME"]),
             listed(of_group["TYPE"]._replace(wide=True, spare=5)),
@@ -142,7 +143,7 @@ class GroupsView(ResourceView):
             lag("READS", 6),
             lag("WRITES", 6),
             lag("CATCH-UP", 5),
-            figure(Column("VERDICT", lag_state, spare=ESSENTIAL), self.store, LAG.name, verdict_style),
+            verdict._replace(rank=self._rank),
             self._reason(lag("REASON", 8)),
             lag("PARTITIONS", 5, wide=True),
             lag("NO-OFFSET", 5, wide=True),
@@ -150,6 +151,10 @@ class GroupsView(ResourceView):
             *(lag(column.title, 6, wide=True) for column in FIGURE_COLUMNS),
             listed(of_group["COORDINATOR"]._replace(spare=6)),
         ]
+
+    def _rank(self, item: Item) -> tuple[float, int] | None:
+        found = self.store.item(LAG.name, item["name"])
+        return None if found is None else group_rank(found)
 
     def _verdict_style(self, item: Item) -> str:
         found = self.store.item(LAG.name, item["name"])

@@ -8,7 +8,6 @@ from functools import lru_cache
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.groups.lag.alerts import urgency
 from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.listings.columns import Column, count, frequency, plain, size
 from logctl.admin.listings.units import count_text, size_text
@@ -53,7 +52,7 @@ from logctl.tui.widgets.columns import (
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.rate_columns import broker_rate_columns, topic_rate_columns
 from logctl.tui.widgets.styled import Line
-from logctl.tui.widgets.verdicts import lag_state, verdict_style
+from logctl.tui.widgets.verdicts import group_rank, lag_state, verdict_style
 
 if TYPE_CHECKING:
     from textual.widget import Widget
@@ -242,7 +241,7 @@ class Overview(ResourceView):
         """A row without a group has the group that is furthest behind. Among groups that keep up, that place changes
         with every commit, so the chart stays with its group until another group is clearly worse."""
         first, kept = next(iter(self._groups()), None), self.store.item(LAG.name, self._usual_group or "")
-        if not (first and kept) or _urgency(first)[0] > _urgency(kept)[0]:
+        if not (first and kept) or group_rank(first)[0] > group_rank(kept)[0]:
             self._usual_group = first["name"] if first else None
         return OverviewCharts.of_row(self.store, item, self._usual_group)
 
@@ -327,13 +326,7 @@ def _busiest(rates: ReadItems, trend: Trend) -> Sequence[Item]:
 
 @lru_cache(maxsize=1)
 def _furthest_behind(groups: ReadItems) -> Sequence[Item]:
-    return [{**group, "panel": "group"} for group in nlargest(_ROWS_MAX, groups.items, key=_urgency)]
-
-
-def _urgency(group: Item) -> tuple[float, int]:
-    """A bad verdict first, then the largest lag; an unknown lag comes last."""
-    lag = group["total_lag"]
-    return 0 if group["verdict"] is None else urgency(group), -1 if lag is None else lag
+    return [{**group, "panel": "group"} for group in nlargest(_ROWS_MAX, groups.items, key=group_rank)]
 
 
 def _change_columns(width: int) -> Sequence[TableColumn]:

@@ -63,6 +63,8 @@ class TableColumn(NamedTuple):
     is_known: Callable[[], bool] = lambda: True
     short_text: Callable[[Item, int], str] | None = None
     """The text for a first column that has only this many cells."""
+    rank: Callable[[Item], object] | None = None
+    """The sort key, if that is not the value."""
 
     @property
     def has_names(self) -> bool:

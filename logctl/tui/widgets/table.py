@@ -278,7 +278,7 @@ class ItemTable(ScrollView, can_focus=True):
         items = self._items if self._keep is None else [item for item in self._items if self._keep(item)]
         column = next((one for one in self._columns if one.title == self._sorted_by), None)
         if column is not None:
-            items = in_order(items, column.value, self._descending)
+            items = in_order(items, column.rank or column.value, self._descending)
         count_before = len(self._rows)
         self._shown, self._rows = items, self._as_rows(items)
         self._forget_cells()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from logctl.admin.groups.lag.alerts import urgency
 from logctl.admin.groups.lag.listing import catch_up_text, time_lag_text
 from logctl.admin.groups.lag.words import state_of
 from logctl.admin.groups.share_listing import figure_texts
@@ -17,6 +18,12 @@ from logctl.tui.widgets.styled import Line, wrapped
 VERDICT_STYLES: Final[Mapping[str | None, str]] = {
     "stopped": ALERT, "stalled": ALERT, "rewinding": WARNING, "warning": WARNING, "ok": GOOD, None: MUTED,
 }  # fmt: skip
+
+
+def group_rank(group: Item) -> tuple[float, int]:
+    """A bad verdict first, then the largest lag; an unknown lag comes last."""
+    lag = group["total_lag"]
+    return 0 if group["verdict"] is None else urgency(group), -1 if lag is None else lag
 
 
 def verdict_style(item: Item) -> str:

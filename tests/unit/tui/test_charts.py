@@ -16,8 +16,10 @@ from logctl.tui.data.store import ReadingStore
 from logctl.tui.data.time_window import SPANS_S, TimeWindow
 from logctl.tui.data.trends import GROUP_LAG, SPAN_S, Trend
 from logctl.tui.panes.layout import pane_lines, pane_table_lines
+from logctl.tui.panes.overview import OverviewCharts
+from logctl.tui.screens.groups import GroupsView
 from logctl.tui.view import Detail, PaneTable
-from logctl.tui.widgets.columns import listed
+from logctl.tui.widgets.columns import in_order, listed
 from logctl.tui.widgets.styled import width_of
 
 NOON_S = 43_200
@@ -140,12 +142,37 @@ def test_repeated_stops_and_other_changes_do_not_hide_the_quota():
     change = {"at": "1970-01-01T12:00:00Z", "state": "done", "by": "ana"}
     changes = [change | {"name": name, "title": f"limit {name}", "affects": [f"client {name}"]} for name in "ba"]
     store.put(Reading("changes", ReadItems(changes), NOON_S))
-    stops = [[(NOON_S + 4 + 20 * number) * 1000, "S", "stopped"] for number in range(20)]
+    stops = [[(NOON_S + 4 + 20 * number) * 1000, "S", "stalled"] for number in range(20)]
     marks = time_marks(store, {"events": stops, "onsets": [[(NOON_S + 5) * 1000, ""]]}, "client a".__eq__)
     assert texts(mark_lines(marks, None, 80, 3)) == [
         "◆ 12:00:00Z limit a, by ana",
-        "S 12:00:04Z stopped (first of 20)",
+        "S 12:00:04Z stalled (first of 20)",
         "▲~12:00:05Z lag began to grow  and 2 more marks",
     ]
     chart = Chart("Lag", RECORDS, [Curve(Series([NOON_S + 600], [1]), "lag")])
     assert "◆▲" in texts(chart.lines(TimeWindow(), marks, 40, 5))[-1]
+
+
+@pytest.mark.parametrize("until_s", [60, 65])
+def test_the_records_and_bytes_of_bursts_are_means_of_one_period(until_s):
+    store = ReadingStore(lambda: NOON_S + until_s)
+    for at_s in range(NOON_S, NOON_S + until_s + 1, 5):
+        records, size = (200, 0) if at_s % 10 else (0, 1000)
+        facts = {"bytes_in_per_s": size, "broker_figures": [{"name": "node-1", "bytes_in_per_s": size}]}
+        store.put(Reading("produce rate", ReadItems([{"name": "orders", "records_per_s": records}]), at_s))
+        store.put(Reading("health", ReadItems((), facts=facts), at_s))
+    heading = texts(OverviewCharts(store, "", None).shown().charts[0].lines(TimeWindow(), (), 90, 10))[0]
+    assert heading.startswith("All writes  100/s")
+    assert heading.endswith("in 500 B/s  30 s mean")
+
+
+def test_a_stalled_group_is_listed_before_a_busy_group():
+    store, lags = (
+        ReadingStore(),
+        [("quiet", "ok", 1), ("busy", "ok", 9000), ("late", "warning", 9), ("stuck", "stalled", 3)],
+    )
+    rows = [{"name": name, "verdict": verdict, "total_lag": lag} for name, verdict, lag in lags]
+    store.put(Reading("lag", ReadItems(rows), NOON_S))
+    title, descending = GroupsView.sorted_by
+    [column] = [column for column in GroupsView(store).columns() if column.title == title]
+    assert in_order(rows, column.rank, descending) == rows[::-1]
