@@ -144,7 +144,7 @@ def measure(bootstrap: str, applications: Applications, group: str, is_compacted
     known = [point for point in history["points"] if point["lag"] is not None]
     wrong = [point for point in known if not applications.is_right(group, point["time_ms"] / 1000, point["lag"])]
     gaps = Counter(reason for point in history["points"] if point["lag"] is None for reason in point["gaps"])
-    events = [event["kind"] for event in history["events"] if event["kind"] != "rebalanced"]
+    events = [event["kind"] for event in history["events"] if event["kind"] not in ("rebalanced", "changed")]
     print(
         f"{group:14} {elapsed_s:4.2f} s {read_mb:5.1f} MB {len(known):4} lags {len(wrong):3} wrong", dict(gaps), events
     )
@@ -153,7 +153,7 @@ def measure(bootstrap: str, applications: Applications, group: str, is_compacted
     if is_compacted:
         is_expected = "offsets-compacted" in gaps and not events
     else:
-        is_expected = group == "crowded" or events == ["stopped", "resumed"]
+        is_expected = group == "crowded" or events == ["stalled", "resumed"]
     return is_expected and len(known) > 1 and not wrong and elapsed_s <= GOAL_S and read_mb <= GOAL_MB
 
 

@@ -356,7 +356,7 @@ def history(
     topic: Annotated[tuple[str, ...], Argument("Count only this topic of the group.", "TOPIC")] = (),
     max_bytes: Annotated[str, Argument("Read at most this much of __consumer_offsets.", "SIZE")] = "12MiB",
 ) -> View:
-    """Show a group's lag, writes and reads over time, and when it stopped or rebalanced.
+    """Show a group's lag, writes and reads over time, with its stalls, rebalances and changes.
 
     A terminal gets charts; a pipe and -o wide get a table. The figures come from the cluster's own logs, so nothing has
     to run beforehand. What the cluster no longer knows is a gap with its reason.
@@ -365,6 +365,7 @@ def history(
     Writes are counted by the records' timestamps, and reads by the group's commits. Lag, reads and events need the
     right to read __consumer_offsets. Times are in UTC.
     """
+    from logctl.admin.changes.team.cluster_plans import readable_plans
     from logctl.admin.groups.group_history import group_history
     from logctl.admin.timeline.period import parse_period
     from logctl.admin.timeline.views import history_view
@@ -373,7 +374,9 @@ def history(
     period, limit = parse_period(since, until, step), size_bytes(max_bytes) or 0
     if not 1 << 10 <= limit <= 1 << 30:
         raise UsageError(f"--max-bytes {max_bytes} is not a size from 1KiB to 1GiB", "write a size such as 100MiB")
-    past = group_history(session.cluster, group, period, session.deadline, topic, int(limit))
+    past = group_history(
+        session.cluster, group, period, session.deadline, topic, int(limit), readable_plans(session.cluster)
+    )
     return history_view(past, session.cluster.cluster_id, group)
 
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from typing import Final
+from collections.abc import Collection, Iterable
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.listings.text import neutral
 from logctl.admin.records.sample import Span, glance
+from logctl.admin.timeline.changes import group_filter, related_changes
+from logctl.admin.timeline.events import GroupEvent
 from logctl.admin.timeline.history import first_record_ms, known_edges, partition_names, read_ends, with_remarks
 from logctl.admin.timeline.offsets_topic import read_group_logs
 from logctl.admin.timeline.past_commits import (
@@ -30,6 +33,9 @@ from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, NotFound
 
+if TYPE_CHECKING:
+    from logctl.admin.changes.history import JournalledPlan
+
 DEFAULT_MAX_BYTES: Final = 12 << 20
 
 
@@ -40,6 +46,7 @@ def group_history(
     deadline: Deadline,
     topics: Collection[str] = (),
     max_bytes: int = DEFAULT_MAX_BYTES,
+    plans: Iterable[JournalledPlan] = (),
 ) -> OffsetHistory:
     """Return a group's lag, writes, reads and events, in all its present topics or in `topics`. `max_bytes` limits what
     is read of the offsets topic. Raises NotFound if there is no such group, or the group reads no such topic."""
@@ -75,7 +82,19 @@ def group_history(
         )
     if unstarted := unstarted_partitions(committed, ends):
         notes.append(f"the lag leaves out {partition_names(unstarted)} while the group had no offset there")
-    return with_remarks(history_of(times_ms, ends, committed, log), notes, failures)
+    return with_remarks(_with_changes(history_of(times_ms, ends, committed, log), lag, plans), notes, failures)
+
+
+def _with_changes(history: OffsetHistory, lag: GroupLag, plans: Iterable[JournalledPlan]) -> OffsetHistory:
+    """Return the history with an event for each plan of its period that may affect the group."""
+    clients = {member.client_id for member in lag.group.members}
+    is_related = group_filter(lag.group.name, (row.topic for row in lag.partitions), clients)
+    changes = [
+        GroupEvent(at_ms, "changed", neutral(text))
+        for at_ms, text in related_changes(plans, is_related)
+        if history.points[0].at_ms <= at_ms <= history.points[-1].at_ms
+    ]
+    return history._replace(events=sorted([*changes, *history.events], key=lambda event: event.at_ms))
 
 
 def _present_lag(

@@ -1,4 +1,4 @@
-"""The events in a group's history: when it stopped, resumed, was rewound and rebalanced."""
+"""The events in a group's history: when it stalled, resumed, was rewound and rebalanced."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def group_events(log: GroupLog, timeline: Timeline) -> list[GroupEvent]:
 
     events = [
         *_rebalances(log),
-        *(_event("stopped", parts, len(places)) for parts in _merged(stops, is_same_stop)),
+        *(_event("stalled", parts, len(places)) for parts in _merged(stops, is_same_stop)),
         *(_event("resumed", parts, len(places)) for parts in _merged(resumptions, is_near)),
         *(_event("rewound", parts, len(places)) for parts in _merged(rewinds(log, places), is_near)),
     ]
@@ -162,7 +162,7 @@ def _event(kind: EventKind, parts: Sequence[PartitionEvent], partitions: int) ->
     where = "all partitions" if len(places) == partitions > 1 else listed(f"{topic}:{n}" for topic, n in places)
     if kind == "rewound":
         detail = f"by {counted(sum(part.extent for part in parts), 'record')} in {where}"
-    elif kind == "stopped":
+    elif kind == "stalled":
         detail = f"with unread records in {where}"
     else:
         stopped_ms = max(part.extent for part in parts)

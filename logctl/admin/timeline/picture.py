@@ -13,7 +13,7 @@ from logctl.admin.timeline.points import OffsetHistory
 from logctl.admin.timeline.words import EXPLANATIONS, EventKind
 from logctl.admin.wording import counted
 
-MARKS: Final[dict[EventKind, str]] = {"rebalanced": "B", "resumed": "R", "stopped": "S", "rewound": "W"}
+MARKS: Final[dict[EventKind, str]] = {"rebalanced": "B", "resumed": "R", "stalled": "S", "rewound": "W", "changed": "C"}
 """In one column, a later kind hides an earlier kind."""
 _EVENTS_SHOWN: Final = 12
 
@@ -57,7 +57,10 @@ def picture(subject: str, history: OffsetHistory, width: int, height: int, is_as
         rows += [[], *chart.rows(width, min(16, max(12, (height - 12) // len(charts))), is_ascii=is_ascii)]
     if history.events:
         rows += [[], [("Events", "title")]]
-    shown = sorted(history.events, key=lambda event: (event.kind != "rebalanced", event.at_ms))[-_EVENTS_SHOWN:]
+    changes = [event for event in history.events if event.kind == "changed"]
+    others = [event for event in history.events if event.kind != "changed"]
+    shown = sorted(others, key=lambda event: (event.kind != "rebalanced", event.at_ms))[-_EVENTS_SHOWN:]
+    shown += changes[-_EVENTS_SHOWN:]
     for event in sorted(shown):
         line, *rest = wrapped(f"{_clock(history, event.at_ms)}  {event.kind:<10}  {event.detail}")
         rows.append([(f"{MARKS[event.kind]} ", "mark"), (line, "text")])

@@ -33,7 +33,9 @@ def history_view(history: OffsetHistory, cluster_id: str | None, group: str | No
         ]
         points = [_group_point(point, history) for point in history.points]
         view = GROUP_HISTORY.view(points, history.failures, group=group, **also, events=events)
-    return view._replace(observed=history, footnotes=list(remarks(history)), picture=partial(picture, subject, history))
+    changes = [f"changed at {iso_time(e.at_ms)}: {e.detail}" for e in history.events if e.kind == "changed"]
+    footnotes = [*changes, *remarks(history)]
+    return view._replace(observed=history, footnotes=footnotes, picture=partial(picture, subject, history))
 
 
 def _topic_point(point: Point) -> TopicPoint:

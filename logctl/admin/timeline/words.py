@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-EventKind = Literal["stopped", "resumed", "rewound", "rebalanced"]
+EventKind = Literal["stalled", "resumed", "rewound", "rebalanced", "changed"]
 GapReason = Literal[
     "no-offset", "first-commit", "offsets-compacted", "offsets-unreadable", "read-limit", "share-group",
     "records-deleted", "records-compacted", "timestamps", "no-answer",

@@ -133,7 +133,7 @@ class GroupCommands(Commands):
         topic: Names = OMITTED,
         max_bytes: Size = "12MiB",
     ) -> Rows[rows.GroupPoint]:
-        """Show a group's lag, writes and reads over time, and when it stopped or rebalanced.
+        """Show a group's lag, writes and reads over time, with its stalls, rebalances and changes.
 
         Returns the rows of `logctl group history`.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from logctl.admin.timeline.changes import group_filter
 from logctl.tui.charts.drawing import PER_SECOND, RECORDS, Chart, ChartSet, Curve
 from logctl.tui.charts.marks import clock_text, time_marks
 from logctl.tui.data.collect import PolledSource
@@ -37,12 +38,8 @@ def group_charts(store: ReadingStore, group: str, title: str = "Lag") -> ChartSe
     ]
     past = store.item(source.name, group)
     topics = past["topics"] if past else ()
-    own = {f"group {group}", *(f"topic {topic}" for topic in topics)}
-    clients = {f"client {row['client_id']}" for row in (store.item(LAG.name, group) or {}).get("partitions", ())}
-
-    def is_related(resource: str) -> bool:
-        return resource in own | clients or (resource.startswith("client ") and not clients)
-
+    clients = {row["client_id"] for row in (store.item(LAG.name, group) or {}).get("partitions", ())}
+    is_related = group_filter(group, topics, clients)
     return ChartSet(charts, time_marks(store, past, is_related), past_notes(store, source, group))
 
 

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
 import threading
-from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.history import JournalledPlan, read_history
@@ -12,10 +10,9 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.listing import listed
 from logctl.admin.changes.team.journals import journal_to_read, journal_version
 from logctl.admin.changes.team.reading import skipped_text
+from logctl.admin.timeline.changes import affected_resources
 from logctl.client.routing import Cluster
 from logctl.tui.data.collect import ReadItems
-
-_ONE_CLIENT: Final = re.compile(r"client-id=([\w.-]+)$")
 
 
 class _JournalFeed:
@@ -46,22 +43,8 @@ class _JournalFeed:
         warnings += [skipped_text(journal)] if journal.skipped else []
         facts = {"shared": journal.is_shared, "complete": not journal.fault, "warnings": warnings}
         self._items = ReadItems(
-            [{**listed(record), "affects": _affected(record)} for record in self.records.values()], facts=facts
+            [{**listed(record), "affects": affected_resources(record)} for record in self.records.values()], facts=facts
         )
-
-
-def _affected(record: JournalledPlan) -> list[str]:
-    """Return the plan's topics, groups and clients, such as 'topic orders'; nothing if the plan may affect others."""
-    with suppress(LookupError, TypeError):  # a colleague's entry may be malformed
-        affected = {_resource(change["kind"], change["name"]) for change in record.document["changes"]}
-        return sorted(affected) if all(affected) else []
-    return []
-
-
-def _resource(kind: str, name: str) -> str:
-    if kind == "quota" and (client := _ONE_CLIENT.search(name)):
-        return f"client {client[1]}"
-    return f"{kind} {name}" if kind in ("topic", "group", "sharing") else ""
 
 
 _feeds: Final[dict[str | None, _JournalFeed]] = {}

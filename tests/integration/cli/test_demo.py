@@ -103,9 +103,10 @@ def test_the_past_has_its_incidents_and_leaves_no_alarm():
     assert undo.undoes == quota.plan_id
     assert max(lag for at_s, lag in lags.items() if at_s < set_s) < 200 < 2000 < max(lags.values())
     assert max(lags, key=lags.get) == pytest.approx(undone_s, abs=20)
-    assert [event for event in billing["events"] if event["kind"] == "rebalanced"] == billing["events"][:1]
+    events = [event for event in billing["events"] if event["kind"] != "changed"]
+    assert [event for event in events if event["kind"] == "rebalanced"] == events[:1]
     assert max(point["lag"] or 0 for point in analytics["points"]) > 400
-    assert {event["kind"] for event in shipping["events"]} == {"rebalanced", "stopped", "resumed"}
+    assert {event["kind"] for event in shipping["events"]} - {"changed"} == {"rebalanced", "stalled", "resumed"}
 
 
 def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):

@@ -1,5 +1,6 @@
 """The history of groups and topics, from what real clients wrote and committed."""
 
+import re
 import time
 from contextlib import closing
 
@@ -73,3 +74,17 @@ def test_the_earlier_lag_follows_the_commits_that_took_effect(cluster, logctl, f
     assert [gap["reason"] for gap in hidden["gaps"]] == ["offsets-unreadable"]
     assert [point["lag"] for point in hidden["points"][-2:]] == [None, 3]
     assert any(point["produce_rate"] for point in hidden["points"])
+
+
+@only(OURS)
+def test_a_history_names_the_changes_of_its_group_with_their_author(cluster, logctl, fresh):
+    name, other = fresh("billing"), fresh("other")
+    logctl("topic", "create", name, "--partitions", "1")
+    produce(cluster, name, [0] * 10)
+    logctl("record", "consume", name, "--group", name, "--max-messages", "4")
+    logctl("group", "reset", name, "--topic", name, "--to-earliest", "-y")
+    logctl("topic", "create", other)
+    shown = logctl("group", "history", name, "--since", "5m")
+    assert "changed" in shown.out
+    assert re.search(rf"(?i)changed at .*reset.*{name}.*, by \w+", shown.err)
+    assert other not in shown.err

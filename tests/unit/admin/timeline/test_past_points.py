@@ -70,7 +70,7 @@ WITH_SILENCE = {at_s: at_s for at_s in range(0, 201, 5) if not 55 < at_s < 125}
 def test_a_stall_has_lag_and_events():
     past = history(WITH_SILENCE)
     assert past.points[9] == (100_000, 1, 0, 45, (), False)
-    assert [event[:2] for event in past.events] == [(55_000, "stopped"), (125_000, "resumed")]
+    assert [event[:2] for event in past.events] == [(55_000, "stalled"), (125_000, "resumed")]
 
 
 def test_commits_that_were_not_read_are_a_gap_and_no_stall():
@@ -136,7 +136,7 @@ def test_a_partition_without_a_commit_makes_the_lag_a_minimum(capsys):
 
 def test_a_partition_has_not_stopped_while_the_next_backlog_is_read():
     assert backfill().events == []
-    assert {event.kind for event in backfill(until_s=130).events} == {"stopped"}
+    assert {event.kind for event in backfill(until_s=130).events} == {"stalled"}
 
 
 @pytest.mark.parametrize(("transactional", "positions"), [(True, [4, 7, 7]), (False, [1, 1, 1])])
@@ -151,7 +151,7 @@ def test_aborted_records_are_no_lag(transactional, positions):
 
 def test_a_stop_before_the_period_is_marked(capsys):
     lay_out(history_view(history({0: 0}), None, "billing"), Layout(Format.CSV))
-    assert "stopped (or earlier)" in capsys.readouterr().out.splitlines()[1]
+    assert "stalled (or earlier)" in capsys.readouterr().out.splitlines()[1]
 
 
 def test_a_time_of_day_is_its_latest_occurrence(monkeypatch):
@@ -165,7 +165,7 @@ def test_a_step_of_zero_is_too_short(step):
         parse_period(None, None, step)
 
 
-@pytest.mark.parametrize(("turn_s", "burst", "kinds"), [(40, 5000, set()), (1000, 5000, set()), (1000, 0, {"stopped"})])
+@pytest.mark.parametrize(("turn_s", "burst", "kinds"), [(40, 5000, set()), (1000, 5000, set()), (1000, 0, {"stalled"})])
 def test_partitions_that_take_turns_after_a_burst_have_not_stopped(turn_s, burst, kinds):
     def end(at_s):
         return at_s + burst * (at_s > 50)
