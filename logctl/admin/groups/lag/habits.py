@@ -28,7 +28,7 @@ MAX_USUAL_DELAY_S: Final = 360.0
 """A longer delay is a backlog, unless an operator declares the delay."""
 _DELAYS_KEPT_S: Final = 1200.0
 _WAITS_KEPT: Final = 16
-_LONG_WAIT_S: Final = 20.0
+LONG_WAIT_S: Final = 20.0
 _LONG_WAITS_KEPT: Final = 5
 _LONG_WAITS_KEPT_S: Final = 3600.0
 _SMALLEST_BATCH: Final = 20
@@ -118,7 +118,7 @@ class Habits:
         patience_s = patience_for(median_low(self._waits_s) if len(self._waits_s) > 1 else 0.0)
         self._longest_wait_s = max((wait_s for wait_s in self._waits_s if wait_s < patience_s), default=0.0)
         for place, wait_s in waits_s.items():
-            if wait_s >= _LONG_WAIT_S:
+            if wait_s >= LONG_WAIT_S:
                 waits = [*self._long_waits.get(place, ()), _Duration(at_s, wait_s)]
                 self._long_waits[place] = waits[-_LONG_WAITS_KEPT:]
             elif place not in partial:
@@ -126,11 +126,11 @@ class Habits:
 
     def add_pause(self, at_s: float, pause_s: float) -> None:
         """Note that a consumer has resumed after committing none of its partitions. Overlapping pauses count once."""
-        if pause_s >= _LONG_WAIT_S and not (self._pauses and at_s - pause_s < self._pauses[-1].at_s):
+        if pause_s >= LONG_WAIT_S and not (self._pauses and at_s - pause_s < self._pauses[-1].at_s):
             self._pauses.append(_Duration(at_s, pause_s))
 
     def add_prompt_move(self, place: TopicPartition) -> None:
-        """Note a move over records that no sample had seen unread."""
+        """Note a move after a wait that was too short for the samples to show."""
         self._prompt.add(place)
 
     def add_delay(self, at_s: float, topic: str, delay_s: float) -> None:

@@ -113,7 +113,8 @@ class GroupHistory:
         """The group could not be read since the latest sample."""
         self._step_s = 0.0
         self._losses: dict[TopicPartition, tuple[int, float]] = {}
-        self._moved_s = -math.inf
+        self.moved_s = -math.inf
+        """When a position last went forward."""
         self._absence_s = 0.0
 
     @property
@@ -239,7 +240,7 @@ class GroupHistory:
         if self.lag.group.members:
             self._absence_s = span_s
         else:
-            is_job = self._moved_s >= self.started_s and span_s <= 2 * self._absence_s
+            is_job = self.moved_s >= self.started_s and span_s <= 2 * self._absence_s
             self.habits.absence_s = self._absence_s if is_job else 0.0
 
     def _with_abandoned(self, at_s: float, lag: GroupLag) -> GroupLag:
@@ -273,6 +274,8 @@ class GroupHistory:
             standstill = self.standstills.pop(place, None)
             if entry.committed is None:
                 continue
+            if offset is None and entry.committed == 0 and not self.lag.group.members:
+                continue  # nothing was read: `topic alter` sets this offset in new partitions
             if offset is not None and entry.committed < offset:
                 self._add_rewind(place, offset, entry.committed)
                 continue
@@ -281,7 +284,7 @@ class GroupHistory:
                 self._note_jump(index, old or entry, entry)
             self._add_record_time(at_s, entry)
         if moves:
-            self._moved_s = at_s
+            self.moved_s = at_s
             self._learn_waits(moves, bool(earlier.group.members))
             self._learn_steps(moves)
         if not all(move.entry.member for move in moves) and not self.lag.group.is_rebalancing:
@@ -325,8 +328,8 @@ class GroupHistory:
                 if standstill.is_from_start or old.committed is None:
                     partial.add(entry[:2])
         if waits_s:
-            self.habits.add_waits(self._moved_s, waits_s, partial)
-            self.habits.add_pause(self._moved_s, pause_s)
+            self.habits.add_waits(self.moved_s, waits_s, partial)
+            self.habits.add_pause(self.moved_s, pause_s)
 
     def _learn_steps(self, moves: Sequence[_Move]) -> None:
         """Give the habits the sizes and delays of these moves. A new owner may have committed an incomplete batch."""
@@ -341,7 +344,7 @@ class GroupHistory:
                 largest[entry.topic] = max((step, column), largest.get(entry.topic, (0, 0)))
         for topic, (_, column) in largest.items():
             if (delay_s := self._commit_delay_s(column)) is not None:
-                self.habits.add_delay(self._moved_s, topic, delay_s)
+                self.habits.add_delay(self.moved_s, topic, delay_s)
 
     def _commit_delay_s(self, column: int) -> float | None:
         """Estimate how old the newest committed record was at its commit; None if the samples are too few for that."""

@@ -13,7 +13,8 @@ from itertools import pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.commit_pattern import pattern_of
+from logctl.admin.groups.lag.commit_pattern import CommitPattern, pattern_of
+from logctl.admin.groups.lag.habits import LONG_WAIT_S
 from logctl.admin.groups.lag.history import CRASH_LOOP_OWNERS, GroupHistory
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.pace import Paces
@@ -68,6 +69,8 @@ def replayed(present: GroupHistory, past: GroupPast, trend_s: float = TREND_S) -
     if lag.group.members:
         ages_s = [(past.now_ms - change.at_ms) / 1000 for change in past.log.changes if change.members]
         history.rebalances.suspect(ages_s, lag.group.is_rebalancing)
+    else:
+        _discount_resets(history, past.log, history.habits.pattern)
     writes_ms = {entry[:2]: past.write_times_ms(entry) for entry in lag.partitions}
     all_ms = set().union(*writes_ms.values())
     active_ms = max([history.habits.pattern.active_ms, *all_ms])
@@ -78,6 +81,17 @@ def replayed(present: GroupHistory, past: GroupPast, trend_s: float = TREND_S) -
         del history.samples[:-1]  # quiet topics look like topics that get old timestamps, so the rates are unknown
         history.slow = {}
     return history
+
+
+def _discount_resets(history: GroupHistory, log: GroupLog, pattern: CommitPattern) -> None:
+    """Keep resets from counting as a job without members. Scattered commits are no job, and a single wait before
+    moves in quick succession is no rhythm."""
+    if len(log.spans) == 1 and not pattern.is_self_assigned:
+        history.memberless_moves = min(1, history.memberless_moves)
+    for place, commits in log.commits.items():
+        moves_ms = (later.at_ms for earlier, later in pairwise(commits) if later.offset != earlier.offset)
+        if any(later_ms - earlier_ms < LONG_WAIT_S * 1000 for earlier_ms, later_ms in pairwise(moves_ms)):
+            history.habits.add_prompt_move(place)
 
 
 def _keep_what_is_certain(

@@ -186,6 +186,17 @@ class GroupRules:
         return is_logged or self._history.memberless_moves >= 2
 
     @cached_property
+    def _silent_s(self) -> float:
+        """Return the time since the group's last known commit."""
+        active_ms = self._habits.pattern.active_ms if self._habits.pattern else 0
+        return min(self._at_s - self._history.moved_s, (self._now_ms - active_ms) / 1000 if active_ms else math.inf)
+
+    def _missed_commit(self, still_s: float) -> bool:
+        """Return whether a position has stood for longer than the time between the group's logged commits."""
+        logged_s = self._habits.logged_interval_s
+        return logged_s is not None and still_s > logged_s + 1
+
+    @cached_property
     def _had_members(self) -> bool:
         return self._history.members_seen_s >= self._history.samples[0].at_s
 
@@ -213,10 +224,14 @@ class GroupRules:
         if entry.lag is None and (self._group.members or not self._has_offsets):
             return _NO_COMMIT
         pattern, age_s, still_s = self._habits.pattern, self._record_age_s(entry), standstill.still_s
-        if standstill.is_from_start and not (self._is_self_assigned and still_s <= self._interval_s):
+        patience_s = self._patience_with(self._rhythm_s(entry))
+        is_committing = self._is_self_assigned and self._silent_s < patience_s
+        if standstill.is_from_start and (
+            not is_committing or still_s > self._interval_s or self._missed_commit(still_s)
+        ):
             still_s += standstill.earlier_s or 0.0
-        is_confirmed = still_s >= self._patience_with(self._rhythm_s(entry))
-        if self._is_self_assigned and (not is_confirmed or standstill.overtaken > 1):
+        is_confirmed = still_s >= patience_s
+        if (self._is_self_assigned and not is_confirmed) or (is_committing and standstill.overtaken > 1):
             return None
         if self._is_between_runs:
             reason = f"the records wait for the next run; the group usually pauses for {_text(self._habits.absence_s)}"
@@ -242,8 +257,7 @@ class GroupRules:
     def _stalled(self, index: int, entry: PartitionLag, standstill: Standstill) -> LagVerdict | None:
         if not (still_s := standstill.still_s):
             return None
-        logged_s = self._habits.logged_interval_s
-        if standstill.earlier_s and logged_s is not None and still_s > logged_s + 1:
+        if standstill.earlier_s and self._missed_commit(still_s):
             still_s = max(still_s, self._earlier_still_s(entry, standstill))
         if still_s < self._patience_in(entry, standstill):
             return None
