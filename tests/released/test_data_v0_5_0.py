@@ -49,12 +49,18 @@ def test_a_window_stays_open_by_the_time_of_its_partition(guarded):
 def test_a_store_is_continued_and_the_release_cannot_prune_it(guarded, release, tmp_path):
     store = guarded.folder / "backups"
     guarded("record", "produce", "sales", "--partition", "1", "-K", "=", stdin=b'south={"sold": 3600001}\n')
-    guarded("backup", "create", "-y")
+    env = guarded.env | released_program(release, tmp_path)
+    guarded("topic", "create", "drafts")
+    guarded("record", "produce", "drafts", stdin=b"a\n")
+    assert "in backup point" in guarded.run("topic", "delete", "drafts", "-y").err
+    subprocess.run([sys.executable, "-Pm", "logctl", "backup", "verify", "--store", store], env=env, check=True)
+    for flag, warns in (("--dry-run", True), ("-y", True), ("--dry-run", False)):
+        created = guarded.run("backup", "create", flag)
+        assert (created.code, "first point in format 2" in created.out + created.err) == (0, warns)
     objects = set(store.rglob("*"))
     for path in objects:
         os.utime(path, (0, 0))
     prune = "backup", "prune", "--store", str(store), "--older-than", "1ms", "-y"
-    env = guarded.env | released_program(release, tmp_path)
     done = subprocess.run([sys.executable, "-Pm", "logctl", *prune], env=env, capture_output=True, check=False)
     assert (done.returncode, b"has format version 2" in done.stderr, set(store.rglob("*"))) == (1, True, objects)
     guarded(*prune)
