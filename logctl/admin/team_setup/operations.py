@@ -29,8 +29,11 @@ _REFUSED_VALUES: Final = ("POLICY_VIOLATION", "INVALID_CONFIG", "INVALID_REPLICA
 _SUMMARY: Final = (
     "readers of these topics see resource names, settings, ACLs, quotas, user and host names; no secrets or records",
     f"a running change holds a group {LEASE_PREFIX}ID, so __consumer_offsets is created if it is missing",
-    "logctl 0.5.0 and earlier ignore the shared journal and its rules",
     "with ACLs, give each operator the rights: logctl acl preset team --principal User:NAME",
+)
+_EARLIER_RELEASES: Final = (
+    "logctl 0.5.0 and earlier ignore the shared journal and its rules, and their `state apply --delete` can delete "
+    "the topics of both; upgrade all operators and jobs"
 )
 
 
@@ -79,7 +82,7 @@ class ShareJournal(NamedTuple):
         ):
             existing = snapshot.topics.get(needed.name)
             yield _adoption(existing, needed) if existing else _creation(session, snapshot, needed, tuning)
-        yield ReadyPlan(switch_plan(shared=True)._replace(summary=_SUMMARY))
+        yield ReadyPlan(switch_plan(shared=True)._replace(summary=_SUMMARY, warnings=(_EARLIER_RELEASES,)))
 
 
 class UnshareJournal(NamedTuple):
