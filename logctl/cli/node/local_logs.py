@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from logctl.admin.contexts.contexts import Context, load
+from logctl.admin.contexts.target import CONTEXT_VARIABLE
 from logctl.admin.remote.events import RemoteEvent, RemoteFailed, RemoteOutput
 from logctl.client.connection.client import parse_addresses
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_logs import NodeLogReader
@@ -40,6 +43,16 @@ def local_nodes_for(context_name: str | None, data: Path | None, names: Sequence
             f"the local nodes are {', '.join(str(node.node_id) for node in nodes)}",
         )
     return {name: by_name[name] for name in wanted or by_name}
+
+
+def folder_of_current_context() -> Path | None:
+    """Return the data folder with the local nodes of the current context, or None if no such folder is known."""
+    with suppress(LogctlError):
+        log_dirs = {node.log_dir for node in local_nodes_for(os.environ.get(CONTEXT_VARIABLE), None, ()).values()}
+        for folder in known_folders.candidates():
+            if any(node.log_dir in log_dirs for node in known_folders.nodes_of(folder)):
+                return folder
+    return None
 
 
 def _nodes_of_context(context: Context) -> list[LocalNode]:

@@ -384,12 +384,19 @@ STATUS = Listing(
 def status(session: None, data: Data = None) -> View:
     """Show each node of a data folder: id, engine, process, address, state, roles, memory, metadata offset, settings.
 
+    Without --data, the default folder is shown; if that folder has no node, the folder of the current context.
+
     \b
     Example:
       logctl node status -o json
     """
     folder = (data or local_nodes.data_home()).absolute()
     nodes = lifecycle.status(folder)
+    if not (nodes or data):
+        from logctl.cli.node.local_logs import folder_of_current_context
+
+        folder = folder_of_current_context() or folder
+        nodes = lifecycle.status(folder)
     if not nodes:
         note(f"there is no node in {folder}; start a node with `logctl up`, or name another folder with --data DIR")
     options = load(folder)

@@ -198,6 +198,20 @@ def test_status_of_a_node_from_start_to_stop(tmp_path: Path) -> None:
         assert (seen["state"], seen["pid"], seen["addresses"]) == ("stopped", None, [])
 
 
+def test_status_finds_the_folder_of_the_current_context(tmp_path: Path, monkeypatch) -> None:
+    for name in ("CONFIG", "STATE", "DATA"):
+        monkeypatch.setenv(f"XDG_{name}_HOME", str(tmp_path / name))
+    data, port = str(tmp_path / "prod"), free_port()
+    try:
+        assert run("up", "--detach", "--data", data, "--port", str(port)).code == 0
+        assert run("context", "add", "prod", "-b", f"127.0.0.1:{port}").code == 0
+        assert run("context", "use", "prod").code == 0
+        assert f":{port}" in run("node", "status").out
+        assert "there is no node" in run("node", "status", "--data", str(tmp_path / "DATA")).err
+    finally:
+        run("down", "--data", data)
+
+
 def test_status_as_a_table(tmp_path: Path) -> None:
     with running_node(tmp_path) as node:
         done = run("node", "status", "--data", str(tmp_path))
