@@ -114,11 +114,12 @@ _OF_PROGRESS = (
     plain("REASON", "stuck"),
     Column("THROTTLED-TOPICS", lambda item: joined(item["throttled_topics"])),
 )
+_INTERRUPTED = (plain("INTERRUPTED-PLAN", "interrupted_plan"),)
 PROGRESS = Listing(
     "reassignments",
     ListedProgress,
     MOVE_COLUMNS,
-    Nested("moves", "REASSIGNMENT", _progress, _OF_PROGRESS, last_columns=_REPLICAS),
+    Nested("moves", "REASSIGNMENT", _progress, _OF_PROGRESS, last_columns=_REPLICAS, last_item_columns=_INTERRUPTED),
     OfCluster,
 )
 
