@@ -13,6 +13,7 @@ group is read while the offsets are pending, and the transaction is aborted if t
 
 from __future__ import annotations
 
+import shlex
 import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -126,6 +127,16 @@ def _may_commit(session: Session, group: str, topic: str) -> bool:
     return True
 
 
+def _grant_command(session: Session) -> str:
+    """Return the command that lets this user start running groups."""
+    access = session.connection_settings.access
+    user = access.login.user if access and access.login else None
+    return (
+        f"logctl acl add --principal {shlex.quote('User:' + (user or 'NAME'))} "
+        f"--transactional-id {_TRANSACTIONAL_PREFIX} --pattern prefixed --operation write"
+    )
+
+
 class GroupStarter:
     """Is created before the partitions. Raises if running groups are to be started, and no transaction is possible.
     The time spent on groups does not count against the session's deadline."""
@@ -144,9 +155,10 @@ class GroupStarter:
             return requests, requests.init_producer_id(_TRANSACTION_TIMEOUT_MS, NO_IDENTITY, self._session.deadline)
         except LogctlError as error:
             kind = AccessDenied if isinstance(error, AccessDenied) else OperationFailed
+            grant = f"have an administrator run `{_grant_command(self._session)}`, " if kind is AccessDenied else ""
             raise kind(
                 f"no partition was added, because the running group {group.name} needs a transaction: {error.message}",
-                "stop the group's consumers first, or omit --start-groups",
+                f"{grant}stop the group's consumers first, or omit --start-groups",
             ) from error
 
     def start(self) -> Iterator[Remains]:

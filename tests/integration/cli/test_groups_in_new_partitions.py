@@ -9,6 +9,7 @@ from confluent_kafka import Consumer, TopicPartition
 from support.waiting import wait_until
 
 from logctl.admin.growth.group_starts import GroupStarter
+from logctl.common.errors import AccessDenied
 
 NO_OFFSET = -1001
 
@@ -75,3 +76,13 @@ def test_an_offset_that_was_committed_meanwhile_stays(logctl, topic, consumer, m
     before_the_commits(monkeypatch, lambda: consumer.commit(offsets=[TopicPartition(topic, 1, 7)], asynchronous=False))
     [left] = grow(logctl, topic, "--start-groups", "all", code=4)["remaining"]
     assert (left["kind"], new_offset(consumer, topic)) == ("groups-not-started", 7)
+
+
+def test_a_denied_transaction_names_the_grant(logctl, topic, consumer, monkeypatch):
+    def deny(*_):
+        raise AccessDenied("TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+
+    join(consumer, topic)
+    monkeypatch.setattr("logctl.admin.growth.group_starts.TransactionRequests.init_producer_id", deny)
+    done = logctl("topic", "alter", topic, "--partitions", "2", "--start-groups", "all", "-y")
+    assert "--transactional-id logctl-offsets- --pattern prefixed --operation write" in done.err
