@@ -30,6 +30,7 @@ PARTLY_UNDONE: Final = "partly undone"
 OF_PLAYBOOKS: Final = "playbook"
 """Events of the journal that begin so belong to runs of playbooks (admin/playbooks/runs)."""
 _ROLLING_ACTIONS: Final = ("restart.node", "service.restart", "program.replace", "engine.switch")
+_STEPS_WIDTH: Final = 110
 STATES: Final = (DONE, PARTLY, FAILED, UNKNOWN, INTERRUPTED, HANDED_OVER, RUNNING, UNDONE, PARTLY_UNDONE)
 
 
@@ -91,8 +92,12 @@ class JournalledPlan:
         if not (self.is_of_state_files and (steps := self.document["steps"])):
             return title
         steps = [step for step in steps if not step["action"].startswith("throttles.")] or steps
-        sentences = (step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive"))
-        return f"{listed(sentences)} (state files of {title.removeprefix(STATE_FILES_TITLE)})"
+        sentences = [step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive")]
+        if len(work := listed(sentences)) > _STEPS_WIDTH:
+            first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
+            work = listed([first, *sentences[1:]], 1)
+        owners = title.removeprefix(STATE_FILES_TITLE).split(" and owner ")
+        return f"{work} (state files of {owners[0] if len(owners) == 1 else f'{len(owners)} owners'})"
 
     @property
     def is_of_state_files(self) -> bool:
