@@ -154,11 +154,22 @@ class ChangeRun:
             if session.deadline.cancelled:
                 raise Cancelled("the operation was cancelled; nothing was changed") from error
             raise
-        self.close_settled_work()
+        self.conclude()
 
-    def close_settled_work(self) -> None:
-        """After a success, also without steps, close the team's work that no longer needs an operator. A change that
-        has not read the open work, and has closed itself, does not read that work now."""
+    def conclude(self) -> None:
+        """Update the team's records after a success, also of a plan without steps."""
+        self.record_adoptions()
+        self._close_settled_work()
+
+    def record_adoptions(self) -> None:
+        if self.plan.adoptions and not self.session.cluster.is_read_only:
+            from logctl.admin.changes.adoptions import record_adoptions
+
+            record_adoptions(self.session.cluster, self.plan.adoptions)
+
+    def _close_settled_work(self) -> None:
+        """Close the team's work that no longer needs an operator. A change that has not read the open work, and has
+        closed itself, does not read that work now."""
         cluster, ended_id = self.session.cluster, self.origin.resumes or self.origin.undoes
         if STATE_TOPIC not in cluster.topic_ids or cluster.is_read_only:
             return
@@ -244,8 +255,8 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
 
 
 def _with_reverts(run: ChangeRun) -> ChangeRun:
-    """Return the run, in which a plan of state files names the journalled changes that it reverts."""
-    if run.plan.steps and run.plan.is_of_state_files:
+    """Return the run, in which a plan of state files names the journalled changes that it reverts or adopts."""
+    if run.plan.is_of_state_files:
         from logctl.admin.changes.reverts import with_reverts
 
         run.plan = with_reverts(run.plan, run.session)

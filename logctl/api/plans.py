@@ -193,7 +193,7 @@ class Plan(BasePlan):
             if run.plan.steps or run.origin.resumes:
                 self._execute(run, answer, account)
             else:
-                run.close_settled_work()
+                run.conclude()
             for sentence in () if run.plan.steps else note_sentences(run.plan):
                 messages.print_line(sentence)
         return Result(self._id, bool(account.seen), tuple(messages.warnings), account.document(), run.plan.notes)

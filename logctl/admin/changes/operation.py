@@ -22,7 +22,7 @@ from logctl.security.secrets import concealed
 if TYPE_CHECKING:
     from logctl.admin.changes.events import RunningAction
 
-__all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
+__all__ = ["Adoption", "Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 
 
 RESTORE_THROTTLES: Final = "throttles.restore"
@@ -78,6 +78,13 @@ class Step(NamedTuple):
         return [str(self.arguments[EMPTIED_TOPIC])] if EMPTIED_TOPIC in self.arguments else []
 
 
+class Adoption(NamedTuple):
+    """State files declare the value that the journalled plan gave a field. `name` is 'KIND/RESOURCE/FIELD'."""
+
+    name: str
+    plan_id: str
+
+
 class Plan(NamedTuple):
     """Changes and the steps that bring them about. No steps: it is already so, and `notes` say why. `summary`: what all
     steps together amount to, where that is not plain from them. `consequences`: None until they were computed for a
@@ -87,7 +94,8 @@ class Plan(NamedTuple):
     the number of steps up to the end of each of its changes. `is_taken_over`: the plan rests on journal entries of
     another machine, so it is always shown and confirmed. `refusal`: why a part of the request is left out; it gives a
     dry run its exit code, and is not stored. Nor are `reverts`, the warnings of journalled changes that state files
-    take back, and `unprompted_refusal`, which applies unless the operator confirms the plan at a prompt."""
+    take back, `unprompted_refusal`, which applies unless the operator confirms the plan at a prompt, and `declared`,
+    the resources of state files with their settings or limits. `adoptions` are recorded after a success."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -106,6 +114,8 @@ class Plan(NamedTuple):
     refusal: LogctlError | None = None
     reverts: tuple[Consequence, ...] = ()
     unprompted_refusal: LogctlError | None = None
+    declared: Mapping[Resource, Mapping[str, object] | None] = MappingProxyType({})
+    adoptions: tuple[Adoption, ...] = ()
 
     @property
     def is_of_state_files(self) -> bool:
@@ -157,6 +167,7 @@ class Plan(NamedTuple):
                 **({"services": self.services} if self.services else {}),
                 **({"service_ids": self.service_ids} if self.service_ids else {}),
                 **({"aims": self.aims} if self.aims else {}),
+                **({"adoptions": [entry._asdict() for entry in self.adoptions]} if self.adoptions else {}),
             }
         )
         return document

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, warning
-from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import PLAN_VERSION, Adoption, Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import kind_modules
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.client.admin.configs import Entity
@@ -40,7 +40,7 @@ def plan_from(document: object, where: str) -> Plan:
         node.refuse(f"logctl_plan: plan format {version!r} is not supported; this logctl reads format {PLAN_VERSION}")
     node.only(
         "logctl_plan title cluster_id changes steps notes warnings wants summary consequences services service_ids "
-        "aims command"
+        "aims adoptions command"
     )
     identities = node["service_ids"]
     return Plan(
@@ -55,6 +55,7 @@ def plan_from(document: object, where: str) -> Plan:
         services=_named_texts(node["services"]),
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
         aims=node["aims"].mapping() if node["aims"].value else {},
+        adoptions=tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in node["adoptions"].each()),
     ).with_implied_changes()
 
 

@@ -1,30 +1,33 @@
 """Finds the journalled changes outside state files, such as hotfixes, that a plan of state files reverts.
 
-The journal is replayed for each field that the plan changes: a setting, a limit, or the existence of a resource. That
-leaves the direct edits since state files last changed the field. The plan reverts such an edit if it restores the value
-before the edit. Any other value comes from an edit of the files.
+The journal is replayed for each field: a setting, a limit, or the existence of a resource. A direct edit is pending
+until it is taken back, or state files change the field or adopt the edit (`adoptions.py`). A plan that changes the
+field of a pending edit reverts that edit, whatever the new value.
 """
 
 from __future__ import annotations
 
+import shlex
 import time
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.adoptions import ADOPTIONS
 from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.history import FAILED, JournalledPlan
 from logctl.admin.changes.listing import author_text
-from logctl.admin.changes.operation import Change, Plan, Risk
+from logctl.admin.changes.operation import Adoption, Change, Plan, Risk
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.state_check import about
 from logctl.admin.changes.team.cluster_plans import plans_in
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE
-from logctl.common.errors import Declined, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.tier.names import TOPIC_SWITCH
 
 _KINDS: Final = ("topic", "quota", "acl", "user")
@@ -39,6 +42,10 @@ class _Edit(NamedTuple):
     before: object
     after: object
 
+    @property
+    def name(self) -> str:
+        return f"{self.resource.kind}/{self.resource.name}/{self.field}"
+
     def __str__(self) -> str:
         if self.field == _EXISTENCE:
             return f"{'created' if self.after else 'deleted'} {self.resource}"
@@ -46,33 +53,43 @@ class _Edit(NamedTuple):
         return f"{action} of {self.resource}"
 
 
-_JournalledEdit = tuple[JournalledPlan, _Edit]
+_Pending = dict[Resource, dict[str, list[tuple[JournalledPlan, _Edit]]]]
 _Reverted = dict[JournalledPlan, list[_Edit]]
 
 
 def with_reverts(plan: Plan, session: Session) -> Plan:
-    """Return the plan with its `reverts`. With a shared journal, a revert that deletes records needs a prompt."""
-    if not (edits := [edit for change in plan.changes for edit in _edits(change)]):
+    """Return the plan with its `reverts` and `adoptions`. With a shared journal, a revert that deletes records needs a
+    prompt."""
+    edits = [edit for change in plan.changes for edit in _edits(change)]
+    if not (resources := {*plan.declared, *(edit.resource for edit in edits)}):
         return plan
     began_s = time.monotonic()
     try:
         journal = journal_to_read(session.cluster, whole=True)
         records = plans_in(journal, plan.cluster_id, whole=True)
-    except UsageError as error:
+        adopted = {entry.declaration for entry in ADOPTIONS.stored(session.cluster)}
+    except (UsageError, OperationFailed) as error:
         return plan._replace(reverts=(warning("unknown", f"reverted changes cannot be named: {error.message}"),))
-    direct = _direct_edits(records, {edit.resource for edit in edits})
+    pending = _pending_edits(records, resources, adopted)
     session.deadline.extend(time.monotonic() - began_s)
+    plan = plan._replace(adoptions=(*plan.adoptions, *_adoptions(pending, plan.declared)))
     at_risk = {resource for step in plan.steps if step.risk is Risk.DESTRUCTIVE for resource in about(plan, step)}
     reverted: _Reverted = defaultdict(list)
     deleting: _Reverted = defaultdict(list)
+    commands = []
     for edit in edits:
-        for record, earlier in _reverted_by(edit, direct[edit.resource][edit.field]):
+        direct = pending[edit.resource][edit.field]
+        if not _is_revert(edit, [earlier for _, earlier in direct]):
+            continue
+        if deletes := edit.resource.kind == "topic" and edit.resource in at_risk and edit.field in _KEEP_RECORDS:
+            commands.append(command_for(session.target, _topic_command(edit)))
+        for record, earlier in direct[-1:] if edit.field == _EXISTENCE else reversed(direct):
             reverted[record].append(earlier)
-            if edit.resource.kind == "topic" and edit.resource in at_risk and edit.field in _KEEP_RECORDS:
+            if deletes:
                 deleting[record].append(earlier)
     if not reverted:
         return plan
-    refusal = _refusal(deleting) if deleting and journal.is_shared else None
+    refusal = _refusal(deleting, commands) if deleting and journal.is_shared else None
     return plan._replace(reverts=(_warning(deleting | reverted, bool(refusal)),), unprompted_refusal=refusal)
 
 
@@ -89,11 +106,11 @@ def _edits(change: Change) -> Iterator[_Edit]:
                 yield _Edit(resource, name, (before.get(section) or {}).get(name), value)
 
 
-def _direct_edits(
-    records: Iterable[JournalledPlan], resources: Collection[Resource]
-) -> dict[Resource, dict[str, list[_JournalledEdit]]]:
-    """Return for each field the edits that neither state files nor an undo have replaced, the oldest first."""
-    direct: dict[Resource, dict[str, list[_JournalledEdit]]] = defaultdict(lambda: defaultdict(list))
+def _pending_edits(
+    records: Iterable[JournalledPlan], resources: Collection[Resource], adopted: Collection[Adoption]
+) -> _Pending:
+    """Return the pending edits of each field, the oldest first."""
+    direct: _Pending = defaultdict(lambda: defaultdict(list))
     for record in records:
         for change in _sent_changes(record, resources):
             fields = direct[change.resource]
@@ -103,7 +120,7 @@ def _direct_edits(
                 earlier = fields[edit.field]
                 if edit.field == _EXISTENCE:
                     direct[change.resource] = defaultdict(list, {_EXISTENCE: earlier})
-                if record.is_of_state_files:
+                if record.is_of_state_files or Adoption(edit.name, record.plan_id) in adopted:
                     earlier.clear()
                 elif earlier and earlier[-1][0].plan_id == record.undoes:
                     earlier.pop()
@@ -125,14 +142,25 @@ def _sent_changes(record: JournalledPlan, resources: Collection[Resource]) -> li
     return [change for change in plan.changes if change.resource in sent]
 
 
-def _reverted_by(edit: _Edit, earlier: Sequence[_JournalledEdit]) -> Sequence[_JournalledEdit]:
-    """Return the edits that lead from the wanted value to the present value, the newest first."""
-    newest_first = earlier[::-1]
-    if earlier and _is_same(edit.field, earlier[-1][1].after, edit.before):
-        for count, (_, candidate) in enumerate(newest_first, 1):
-            if _is_same(edit.field, candidate.before, edit.after):
-                return newest_first[:count]
-    return ()
+def _is_revert(edit: _Edit, pending: Sequence[_Edit]) -> bool:
+    """Return whether the edit overwrites the pending edits. Edits that end at their first value cancel each other,
+    unless the files declare a value in between."""
+    if not (pending and _is_same(edit.field, pending[-1].after, edit.before)):
+        return False
+    is_set_back = _is_same(edit.field, pending[0].before, edit.before)
+    return not is_set_back or any(_is_same(edit.field, earlier.after, edit.after) for earlier in pending)
+
+
+def _adoptions(pending: _Pending, declared: Mapping[Resource, Mapping[str, object] | None]) -> Iterator[Adoption]:
+    """Yield an adoption for each field whose newest pending edit has the declared value."""
+    for resource, values in declared.items():
+        for record, edit in (edits[-1] for edits in pending[resource].values() if edits):
+            if edit.field == _EXISTENCE:
+                is_declared = bool(edit.after)
+            else:
+                is_declared = values is not None and _is_same(edit.field, edit.after, values.get(edit.field))
+            if is_declared:
+                yield Adoption(edit.name, record.plan_id)
 
 
 def _is_same(field: str, first: object, second: object) -> bool:
@@ -158,8 +186,16 @@ def _warning(reverted: _Reverted, is_refused: bool) -> Consequence:
     return warning("changes-reverted", message, advice, changes=changes, refused=is_refused)
 
 
-def _refusal(deleting: _Reverted) -> Declined:
-    commands = listed((f"`logctl audit undo {record.plan_id}`" for record in deleting), _SHOWN)
+def _topic_command(edit: _Edit) -> str:
+    """Return the command that makes this edit alone. An undo would also take back the rest of a journalled change."""
+    if edit.field == _EXISTENCE:
+        return f"logctl topic delete {edit.resource.name}"
+    verb, setting = ("unset", edit.field) if edit.after is None else ("set", f"{edit.field}={edit.after}")
+    return f"logctl config {verb} --topic {edit.resource.name} {shlex.quote(setting)}"
+
+
+def _refusal(deleting: _Reverted, direct_commands: Iterable[str]) -> Declined:
+    commands = listed((f"`{command}`" for command in direct_commands), _SHOWN)
     return Declined(
         f"nothing was changed, because the plan would delete records by reverting {_changes_text(deleting)}",
         f"to keep the records, put the cluster's present values into the state files; to delete the records, run "

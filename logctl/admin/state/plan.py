@@ -180,7 +180,18 @@ class ApplyState(NamedTuple):
             snapshot.cluster_id,
             merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
             tuple(line for plan in plans for line in plan.summary),
+            declared=dict(_declared_values(self.declared)),
         )
+
+
+def _declared_values(declared: Declared) -> Iterator[tuple[Resource, Mapping[str, object] | None]]:
+    """Yield the declared resources of the brokers, with their settings or limits if the files manage those."""
+    yield from ((Resource("topic", topic.name), topic.configs) for topic, _ in _declared_topics(declared))
+    for wanted in (item.wanted for item in declared.items):
+        if isinstance(wanted, DeclaredQuota):
+            yield Resource("quota", str(wanted)), wanted.limits
+        elif isinstance(wanted, Rule | DeclaredUser):
+            yield Resource("acl" if isinstance(wanted, Rule) else "user", str(wanted)), None
 
 
 def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str]:

@@ -109,7 +109,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     answer = _confirmed(run, flags)
     account = Account(run.plan, verbose=flags.verbose)
     if not run.plan.steps and run.origin.resumes is None:
-        run.close_settled_work()
+        run.conclude()
         return _nothing_to_do(account, flags)
     try:
         _execute(run, answer, account)

@@ -279,7 +279,7 @@ class Job:
             self.checklist, run.approve = run.checklist, self._approve
         elif not run.plan.steps:
             if isinstance(run, ChangeRun):
-                run.close_settled_work()
+                run.conclude()
             self.remaining = [entry.message for entry in run.plan.consequences or ()]
             self._end(JobState.DONE, None)
             return

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
 
 import pytest
 from support.clusters.local_cluster import several_up
@@ -51,17 +53,63 @@ def test_a_revert_that_deletes_records_is_refused_until_the_hotfixes_are_undone(
     job("state", "apply", "--plan", "-", "-y", stdin=plan.encode(), code=5)
     state(job, "hot", "3d", "apply", "--confirm", "hot", code=5)
     for name in (second, first):
-        assert f"logctl audit undo {name}" in state(job, "hot", "3d", code=5).err
+        assert name in state(job, "hot", "3d", code=5).err
         job("audit", "undo", name, "-y")
     assert "already matches" in state(job, "hot", "3d").err
     assert "reverts" not in state(job, "hot", "20d").err
 
 
-def test_edits_after_an_adopted_hotfix_are_no_reverts(bob, job):
-    state(job, "adopted", "3d")
-    hotfix(bob, "adopted", "20d")
-    for retention in ("20d", "10d", "20d", "3d"):
-        assert "reverts" not in state(job, "adopted", retention).err
+def follow_advice(operator, refused):
+    for command in re.findall("`logctl (.*?)`", refused.err):
+        operator(*shlex.split(command), "-y")
+
+
+def test_the_advice_spares_the_other_topics_of_a_change(bob, job):
+    bob("topic", "create", "s.new", "other", "-y")
+    follow_advice(bob, state(job, "s.own", "3d", "apply", "--delete", "-y", code=5, scope={"topics": ["s.*"]}))
+    assert {"s.new", "other"} & set(bob("topic", "list").out.split()) == {"other"}
+
+
+@pytest.mark.parametrize("topic", ["adopted", "saved"])
+def test_edits_after_an_adopted_hotfix_are_no_reverts(bob, job, topic):
+    state(job, topic, "3d")
+    hotfix(bob, topic, "20d")
+    if topic == "saved":
+        job("state", "apply", "--plan", "-", "-y", stdin=state(job, topic, "20d", "plan", "-o", "json").out.encode())
+    else:
+        state(job, topic, "20d")
+    assert "state files" not in newest(bob)["title"]
+    assert "reverts" not in state(bob, topic, "3d").err
+
+
+def test_an_adopted_topic_can_be_deleted(bob, job):
+    bob("topic", "create", "m.hand", "-y")
+    job("state", "apply", "-", "-y", stdin=b"owner: shop\ntopics: [{name: m.hand}]")
+    assert "reverts" not in state(job, "m.own", "3d", "apply", "--delete", "-y", scope={"topics": ["m.*"]}).err
+
+
+def test_a_hotfix_is_protected_from_any_value_until_an_apply_declares_it(bob, job, monkeypatch):
+    state(job, "pending", "12h")
+    hotfix(bob, "pending", "10d")
+    earlier = state(job, "pending", "10d", "plan", "-o", "json").out
+    name = hotfix(bob, "pending", "30d")
+    job("state", "apply", "--plan", "-", "-y", stdin=earlier.encode())
+    state(job, "another-file", "30d")
+    job("state", "apply", "-", "-y", stdin=b"owner: shop\ntopics: [{name: pending, configs: {}}]")
+    state(job, "pending", "30d", "apply", "--dry-run")
+    with monkeypatch.context() as patch:
+        patch.setattr("logctl.admin.contexts.session.is_read_only_shell", lambda: True)
+        state(job, "pending", "30d")
+    refused = state(job, "pending", "2d", code=5)
+    assert name in refused.err
+    follow_advice(bob, refused)
+    assert "already matches" in state(job, "pending", "2d").err
+
+
+def test_a_run_of_many_owners_has_a_short_title(job):
+    text = "---\n".join(f"owner: team-{n}\ntopics: [{{name: events-of-team-{n}}}]\n" for n in range(9))
+    job("state", "apply", "-", "-y", stdin=text.encode())
+    assert len(newest(job)["title"]) < 160
 
 
 def test_the_undo_of_a_run_is_a_hotfix(bob, job):
@@ -108,6 +156,9 @@ def test_a_local_journal_only_warns(tmp_path):
         bob = Operator(bootstrap, tmp_path / "bob")
         state(bob, "hot", "3d")
         assert hotfix(bob, "hot", "20d") in state(bob, "hot", "3d").err
+        hotfix(bob, "hot", "20d")
+        state(bob, "hot", "20d")
+        assert "reverts" not in state(bob, "hot", "3d").err
 
 
 def test_only_a_prompt_confirms_a_revert_that_deletes_records(bob, job, address, tmp_path, monkeypatch):
@@ -122,3 +173,11 @@ def test_only_a_prompt_confirms_a_revert_that_deletes_records(bob, job, address,
     job("state", "apply", path, "-y", code=5)
     assert name in job("state", "apply", path).err
     job("state", "plan", path, "--exit-code")
+
+
+def test_a_hotfix_that_was_set_back_protects_only_from_its_own_value(bob, job):
+    state(job, "back", "30d")
+    hotfix(bob, "back", "1d")
+    hotfix(bob, "back", "30d")
+    state(job, "back", "1d", code=5)
+    assert "reverts" not in state(job, "back", "20d").err

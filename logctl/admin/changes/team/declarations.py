@@ -49,14 +49,17 @@ class StoredDeclaration(NamedTuple, Generic[DeclarationT]):
 
 class DeclarationStore(Generic[DeclarationT]):
     """The declarations of one kind. `plural` names the kind and its file. `parse` makes a declaration of a stored
-    entry, and raises ValueError, TypeError or KeyError for a damaged entry."""
+    entry, and raises ValueError, TypeError or KeyError for a damaged entry. Stores with the same `outage_name` share
+    one warning."""
 
     def __init__(
         self,
         plural: str,
         parse: Callable[[Mapping[str, Any]], DeclarationT],
         is_in_force: Callable[[DeclarationT], bool] = lambda _: True,
+        outage_name: str = "mutes and delays",
     ) -> None:
+        self._outage_name = outage_name
         self._plural, self._parse, self._is_in_force = plural, parse, is_in_force
 
     def read(self, cluster: Cluster) -> dict[str, DeclarationT]:
@@ -68,7 +71,7 @@ class DeclarationStore(Generic[DeclarationT]):
         are those that the connection has read before. Raises OperationFailed if the file cannot be read."""
         table, error = _shared_table(cluster)
         if error:
-            cluster.warn_operator(f"the cluster's shared mutes and delays cannot be read: {error.message}")
+            cluster.warn_operator(f"the cluster's shared {self._outage_name} cannot be read: {error.message}")
         entries = [*(self._shared(table) if table else ()), *map(StoredDeclaration, self._local(cluster).values())]
         in_force = (entry for entry in entries if self._is_in_force(entry.declaration))
         return sorted(in_force, key=lambda entry: entry.declaration.name)
