@@ -35,6 +35,7 @@ from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.timeline.group_log import GroupLog
 
 DEFAULT_MAX_BYTES: Final = 12 << 20
 
@@ -82,16 +83,19 @@ def group_history(
         )
     if unstarted := unstarted_partitions(committed, ends):
         notes.append(f"the lag leaves out {partition_names(unstarted)} while the group had no offset there")
-    return with_remarks(_with_changes(history_of(times_ms, ends, committed, log), lag, plans), notes, failures)
+    return with_remarks(_with_changes(history_of(times_ms, ends, committed, log), lag, log, plans), notes, failures)
 
 
-def _with_changes(history: OffsetHistory, lag: GroupLag, plans: Iterable[JournalledPlan]) -> OffsetHistory:
+def _with_changes(
+    history: OffsetHistory, lag: GroupLag, log: GroupLog | None, plans: Iterable[JournalledPlan]
+) -> OffsetHistory:
     """Return the history with an event for each plan of its period that may affect the group."""
     clients = {member.client_id for member in lag.group.members}
     is_related = group_filter(lag.group.name, (row.topic for row in lag.partitions), clients)
+    began_ms = begin_ms(log, {row[:2]: row.committed for row in lag.partitions}) if log else 0
     changes = [
         GroupEvent(at_ms, "changed", neutral(text))
-        for at_ms, text in related_changes(plans, is_related)
+        for at_ms, text in related_changes(plans, is_related, log, began_ms)
         if history.points[0].at_ms <= at_ms <= history.points[-1].at_ms
     ]
     return history._replace(events=sorted([*changes, *history.events], key=lambda event: event.at_ms))

@@ -2,46 +2,113 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from datetime import datetime
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final
+
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.timeline.group_log import GroupLog
 
 _ONE_CLIENT: Final = re.compile(r"client-id=([\w.-]+)$")
+_ACL: Final = re.compile(r"(allow|deny) .+ ([\w-]+) on ([\w-]+) (prefix )?([\w.*-]+)(?: from \S+)?")
+_DATA_OPERATIONS: Final = ("read", "write", "all", "cluster-action", "idempotent-write")
+_PARTITION_KINDS: Final = ("partition", "replicas", "replica-dir", "move", "log")
+_ANY_CLIENT: Final = ""
+_NO_CLIENT: Final = "none"
 
 
 def affected_resources(record: JournalledPlan) -> list[str]:
-    """Return the plan's topics, groups and clients, such as 'topic orders'; nothing if the plan may affect others."""
-    with suppress(LookupError, TypeError):  # a colleague's entry may be malformed
-        affected = {_resource(change["kind"], change["name"]) for change in record.document["changes"]}
-        return sorted(affected) if all(affected) else []
+    """Return what the plan affects, such as 'topic orders', 'client app' or 'acl group shop-*'. The list is empty if
+    the plan may affect any client."""
+    with suppress(LookupError, TypeError, AttributeError):  # a colleague's entry may be malformed
+        affected = {
+            _resource(change["kind"], change["name"], change.get("before") is None)
+            for change in record.document["changes"]
+            if change["kind"] != "throttles" or not record.moves_replicas
+        }
+        if affected and _ANY_CLIENT not in affected:
+            return [_NO_CLIENT] if _was_refused(record) else sorted(affected)
     return []
 
 
-def _resource(kind: str, name: str) -> str:
+def _was_refused(record: JournalledPlan) -> bool:
+    """Return whether the plan failed without an effect. A failed move may have copied data."""
+    has_no_success = all(step.state == "failed" for step in record.steps.values())
+    return record.state == "failed" and has_no_success and not record.moves_replicas
+
+
+def _resource(kind: str, name: str, is_new: bool) -> str:
     if kind == "quota" and (client := _ONE_CLIENT.search(name)):
         return f"client {client[1]}"
-    return f"{kind} {name}" if kind in ("topic", "group", "sharing") else ""
+    if kind == "acl" and (acl := _ACL.fullmatch(name)):
+        return _acl_resource(acl, is_new)
+    if kind in _PARTITION_KINDS:
+        return f"topic {name.partition(':')[0]}"
+    if kind == "user" and is_new:
+        return _NO_CLIENT
+    if kind == "member":
+        return f"group {name.partition(' of group ')[2]}"
+    return f"{kind} {name}" if kind in ("topic", "group", "sharing") else _ANY_CLIENT
+
+
+def _acl_resource(acl: re.Match[str], is_new: bool) -> str:
+    """Return the resources whose clients an ACL concerns. The rights to read and write imply the right to describe."""
+    permission, operation, kind, prefix, name = acl.groups()
+    if operation not in _DATA_OPERATIONS and (permission, operation) != ("deny", "describe"):
+        return _NO_CLIENT
+    if kind in ("topic", "group"):
+        return f"acl {kind} {name}{'*' if prefix else ''}"
+    return _NO_CLIENT if is_new and permission == "allow" else _ANY_CLIENT
+
+
+def resource_filter(own: Collection[str], client_ids: Collection[str] = ()) -> Callable[[str], bool]:
+    """Return a test of whether a resource concerns these topics and groups. Without known ids, every client does."""
+
+    def is_related(resource: str) -> bool:
+        kind, _, name = resource.partition(" ")
+        if kind == "acl":
+            return any(fnmatchcase(entry, name) for entry in own)
+        return name in client_ids or not client_ids if kind == "client" else resource in own
+
+    return is_related
 
 
 def group_filter(group: str, topics: Iterable[str], client_ids: Collection[str]) -> Callable[[str], bool]:
-    """Return a test of whether a resource concerns a group. Without known clients, every client does."""
-    own = {f"group {group}", *(f"topic {topic}" for topic in topics), *(f"client {name}" for name in client_ids)}
-    return lambda resource: resource in own or (resource.startswith("client ") and not client_ids)
+    """Return a test of whether a resource concerns a group. The offsets topic does, but its ACLs do not."""
+    is_own = resource_filter({f"group {group}", *(f"topic {topic}" for topic in topics)}, client_ids)
+    return lambda resource: resource == f"topic {OFFSETS_TOPIC}" or is_own(resource)
 
 
 def change_text(title: str, state: str, author: str) -> str:
     return f"{title}{'' if state == 'done' else f' ({state})'}, by {author}"
 
 
-def related_changes(plans: Iterable[JournalledPlan], is_related: Callable[[str], bool]) -> Iterator[tuple[int, str]]:
-    """Yield the time in ms and the text of each plan that may affect a related resource."""
+def related_changes(
+    plans: Iterable[JournalledPlan], is_related: Callable[[str], bool], log: GroupLog | None = None, begin_ms: int = 0
+) -> Iterator[tuple[int, str]]:
+    """Yield the time in ms and the text of each plan that may affect a related resource. ACLs from before the group's
+    beginning are left out, as are quotas from after its last member left."""
+    left_ms = _left_ms(log)
+
+    def applies(resource: str, at_ms: int) -> bool:
+        if resource.startswith("acl ") and at_ms < begin_ms:
+            return False
+        return is_related(resource) and not (resource.startswith("client ") and at_ms > left_ms)
+
     for record in plans:
-        if not (resources := affected_resources(record)) or any(map(is_related, resources)):
-            with suppress(ValueError):
-                at_ms = round(datetime.fromisoformat(record.at).timestamp() * 1000)
+        with suppress(ValueError):
+            at_ms = round(datetime.fromisoformat(record.at).timestamp() * 1000)
+            if not (resources := affected_resources(record)) or any(applies(name, at_ms) for name in resources):
                 yield at_ms, change_text(record.title, record.state, record.login or record.by)
+
+
+def _left_ms(log: GroupLog | None) -> float:
+    """Return when the last member left a group that is still empty, or else infinity."""
+    return log.changes[-1].at_ms if log and log.changes and not log.changes[-1].members else math.inf

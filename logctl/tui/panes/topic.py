@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column, count, plain
 from logctl.admin.listings.units import rate_text, size_text
+from logctl.admin.timeline.changes import resource_filter
 from logctl.tui.charts.drawing import PER_SECOND, RECORDS, Chart, ChartSet, Curve
 from logctl.tui.charts.marks import time_marks
 from logctl.tui.charts.pasts import loading_remarks, past_notes
@@ -66,7 +67,7 @@ def traffic_charts(store: ReadingStore, topic: str, title: str = "Writes") -> Ch
         if (rate := topic_rate(store, direction, topic)) is not None and not store.is_stale(HEALTH)
     ]
     chart = Chart(title, PER_SECOND, [Curve(writes, "writes")], [*loading, *byte_rates])
-    marks = time_marks(store, None, lambda resource: resource == f"topic {topic}" or resource.startswith("client "))
+    marks = time_marks(store, None, resource_filter({f"topic {topic}"}))
     return ChartSet([chart], marks, notes)
 
 

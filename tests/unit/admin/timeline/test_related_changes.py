@@ -1,0 +1,39 @@
+"""Which journalled changes the history of a group shows."""
+
+import pytest
+
+from logctl.admin.changes.history import JournalledPlan
+from logctl.admin.timeline.changes import group_filter, related_changes
+from logctl.admin.timeline.group_log import GroupLog, MemberChange
+
+
+def is_shown(kind, name, outcome="done", **past):
+    document = {"changes": [{"kind": kind, "name": name, "before": None}], "steps": []}
+    record = JournalledPlan("id", {"at": "1970-01-01T00:00:05Z", "plan": document})
+    record.outcome = outcome
+    return any(related_changes([record], group_filter("billing", ["orders"], ()), **past))
+
+
+@pytest.mark.parametrize(
+    ("kind", "related", "unrelated"),
+    [
+        ("acl", "allow User:a read on topic orders", "allow User:a read on topic _logctl_state"),
+        ("acl", "deny User:a all on group prefix bill from ::1", "deny User:a all on group bill"),
+        ("acl", "deny User:a describe on topic *", "allow User:a describe on topic *"),
+        ("acl", "deny User:a write on transactional-id t", "allow User:a write on transactional-id t"),
+        ("replicas", "orders:0", "other:0"),
+    ],
+)
+def test_changes_of_other_resources_are_left_out(kind, related, unrelated):
+    assert is_shown(kind, related)
+    assert not is_shown(kind, unrelated)
+
+
+def test_a_refused_change_is_left_out():
+    assert not is_shown("topic", "orders", "failed")
+
+
+@pytest.mark.parametrize(("at_ms", "is_earlier"), [(4000, True), (6000, False)])
+def test_acls_before_a_group_began_and_quotas_after_it_ended_are_left_out(at_ms, is_earlier):
+    assert is_shown("acl", "allow User:a read on group *", begin_ms=at_ms) == is_earlier
+    assert is_shown("quota", "client-id=a", log=GroupLog({}, [MemberChange(at_ms, frozenset())], [])) != is_earlier
