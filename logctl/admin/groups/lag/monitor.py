@@ -111,6 +111,11 @@ class LagMonitor:
             limited = [self._model.judge(lag) for lag in under_quota(running, quotas)]
             self._quotas.add(at_s, limited, self._model.histories, quotas, probes)
 
+    @property
+    def has_unread_past(self) -> bool:
+        """Return whether the last attempt to read a group's earlier commits has failed."""
+        return any(history.retry_s > self._clock() for history in self._model.histories.values())
+
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""
         return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))

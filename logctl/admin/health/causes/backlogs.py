@@ -17,11 +17,14 @@ from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.shared_samples import SharedSampler
+from logctl.client.admin.cluster import topic_operations
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.security.acl import AclOperation
 
 _START_S: Final = 30.0
 """A new share or streams group gets no work until the brokers have created its internal topics."""
@@ -127,6 +130,30 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
         for lag, _, verdicts, quota, low_quota in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
+
+
+def require_past(cluster: Cluster, backlogs: Iterable[Backlog], deadline: Deadline) -> None:
+    """Raise AccessDenied if a suspected fault stays unconfirmed because the user may not read the offsets topic."""
+    verdicts = (verdict for backlog in backlogs for entry, verdict in backlog.partitions if not entry.is_shared)
+    if any(map(_needs_past, verdicts)) and _is_past_denied(cluster, deadline):
+        raise AccessDenied(
+            f"without the right to read topic {OFFSETS_TOPIC}, one run cannot confirm that a group is stalled, has "
+            "stopped or falls behind",
+            "add --watch, or ask an administrator for "
+            f"`acl grant --principal User:NAME --topic {OFFSETS_TOPIC} --operation read`",
+        )
+
+
+def _needs_past(verdict: LagVerdict) -> bool:
+    is_suspected = verdict.word == "stopped" or (verdict.word is None and verdict.progress == "overdue")
+    return is_suspected and verdict.commit_rate is None
+
+
+def _is_past_denied(cluster: Cluster, deadline: Deadline) -> bool:
+    with suppress(LogctlError):
+        rights = topic_operations(cluster, [OFFSETS_TOPIC], deadline).values()
+        return any(bits >= 0 and not bits & 1 << AclOperation.READ for bits in rights)
+    return False
 
 
 def _is_committing(lag: GroupLag, verdicts: Sequence[LagVerdict]) -> bool:

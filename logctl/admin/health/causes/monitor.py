@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.authors import PlanReader
-from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
+from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings, require_past
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
@@ -181,6 +181,9 @@ class CauseMonitor:
             self._retention = self._reader.retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
             self._groups = groups._replace(backlogs=backlogs)
+        with self._reading("commits in __consumer_offsets"):
+            if not is_watcher and self._sampler.monitor.has_unread_past:
+                require_past(cluster, self._groups.backlogs, deadline)
         positions = None if GROUPS in self._unread else self._reader.positions
         self._reuse.keep_if_idle(
             "lag", view.taken_s, positions, cluster.client.traffic_bytes - before_bytes, FOR_FIGURES
