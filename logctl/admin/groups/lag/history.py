@@ -50,6 +50,8 @@ class Standstill:
     """The partition began to grow while a job without members was running, so the partition may be new."""
     earlier_s: float | None = None
     """The time before the first sample, where only the timestamps of records show that time."""
+    before_rebalance_s: float = 0.0
+    """The time before a recent rebalance in the replayed past, when the partition may have had another owner."""
 
 
 class Rewind(NamedTuple):
@@ -274,7 +276,7 @@ class GroupHistory:
             standstill = self.standstills.pop(place, None)
             if entry.committed is None:
                 continue
-            if offset is None and entry.committed == 0 and not self.lag.group.members:
+            if offset is None and entry.committed == 0:
                 continue  # nothing was read: `topic alter` sets this offset in new partitions
             if offset is not None and entry.committed < offset:
                 self._add_rewind(place, offset, entry.committed)
@@ -370,7 +372,7 @@ class GroupHistory:
                 continue  # the records of a gap have no known age, and would look like another backlog
             if oldest_s.get(consumer, 0.0) > max(allowance_s, standstill.still_s + SLACK_S):
                 standstill.still_s, standstill.overtaken, standstill.is_from_start = 0.0, 0, False
-                standstill.owner_count = min(1, standstill.owner_count)
+                standstill.owner_count, standstill.before_rebalance_s = min(1, standstill.owner_count), 0.0
             elif consumer in oldest_s and (standstill.is_from_start or oldest_s[consumer] < standstill.still_s):
                 standstill.overtaken += 1
 

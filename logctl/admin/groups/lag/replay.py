@@ -110,6 +110,8 @@ def _keep_what_is_certain(
     joined_ms = next((change.at_ms for change in changes if change.at_ms > left_ms), 0)
     is_recent = past.now_ms - joined_ms < 1000 * patience_for(history.habits.interval_s)
     if is_recent and standstill.owner_count < CRASH_LOOP_OWNERS:
+        if is_dated and not left_ms:
+            standstill.before_rebalance_s = (joined_ms - since_ms) / 1000
         since_ms, standstill.overtaken = joined_ms, 0
     standstill.still_s = max(0.0, past.now_ms - since_ms) / 1000
     if standstill.still_s < PATIENCE_S and not is_recent and past.says_little_of(entry):

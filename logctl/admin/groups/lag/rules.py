@@ -341,7 +341,8 @@ class GroupRules:
             reason = f"the group keeps rebalancing, with {counted(entry.lag or 0, 'record')} unread"
             return LagVerdict("behind", reason, progress="rebalancing")
         still_s = standstill.still_s
-        is_overdue = still_s > self._allowance_s
+        whole_s = still_s + standstill.before_rebalance_s
+        is_overdue = still_s > self._allowance_s or whole_s >= PATIENCE_S
         keeps_up = not is_overdue and self._keeps_up(index, entry, standstill)
         if keeps_up and not (pace and pace.slow) and entry[:2] not in self._paces.slow_before_gap:
             return _KEEPS_UP
@@ -363,7 +364,7 @@ class GroupRules:
         if pace and still_s:
             reason = f"{unread}; {duration_text(still_s * 1000)} without progress is too short to count as stalled"
         patience_s = self._patience_with(self._rhythm_s(entry))
-        is_late = is_overdue and (standstill.overtaken > 1 or still_s >= patience_s * 0.75)
+        is_late = is_overdue and (standstill.overtaken > 1 or whole_s >= patience_s * 0.75)
         is_late = is_late or self._earlier_still_s(entry, standstill) >= patience_s
         progress: Progress | None = "overdue" if is_late else None
         return LagVerdict(None, reason, still_s=still_s, progress=progress, is_pending=True)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import pytest
-from support.ordinary_site.simulated.application import LIBRDKAFKA
+from support.ordinary_site.simulated.application import LIBRDKAFKA, TOPIC, wall_ms
 from support.ordinary_site.simulated.habit_stories import HABITUAL, UNUSUAL
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steady
 from support.ordinary_site.simulated.watcher import Watcher
+
+from logctl.admin.timeline.group_log import LoggedCommit
 
 NEED_SAMPLES = {"open_transaction", "share_group_gives_up"}
 """These have a transaction that the simulation does not describe, or no commits."""
@@ -100,3 +102,25 @@ def test_the_pauses_of_endless_rebalances_are_not_taken_for_a_habit():
     watcher = Watcher(commits_between_rebalances, 0)
     watcher.play(10 * 48 + 35)
     assert watcher.single_run().judged.verdict.word is None
+
+
+@pytest.mark.parametrize(("rebalances", "title"), [(False, "Group app is stalled"), (True, "Group app may be stalled")])
+def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances, title):
+    def stalls_and_grows(app):
+        app.habits, app.interval_s, app.rate = LIBRDKAFKA, 2, 5
+        app.start(1)
+        yield 20
+        app.is_frozen = True
+        yield 120
+        added = len(app.arrivals)
+        app.arrivals.append([])
+        app.committed[added] = app.shares[added] = 0
+        app.commit_log[TOPIC, added] = [LoggedCommit(wall_ms(app.now_s), 0)]
+        if rebalances:
+            app.rebalance(1)
+
+    watcher = Watcher(stalls_and_grows, 0)
+    watcher.play(140)
+    for _ in range(4):
+        watcher.play(18)
+        assert [cause["title"] for cause in watcher.single_run().causes] == [title]
