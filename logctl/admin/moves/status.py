@@ -63,9 +63,12 @@ class ReassignmentStatus:
         left = seen.left_with(later_bytes, busiest_bytes(waiting))
         likely_ms, least_ms, most_ms = (None,) * 3 if left is None else (round(seconds * 1000) for seconds in left)
         topics = () if moving else by_topic(target.place for target in self._targets)
+        state = _state(seen, waiting, differing)
+        throttled = sorted(replication_throttles(cluster, topics, deadline).topics) if topics else []
+        has_work = self._is_moving(seen) or (state == "done" and bool(throttled))
         return {
             "name": self._name,
-            "state": _state(seen, waiting, differing),
+            "state": state,
             "partitions": len(moving) + len(arrived) + len(waiting) + len(differing),
             "arrived": len(arrived),
             "waiting": [place_text(move.place) for move in waiting],
@@ -78,15 +81,18 @@ class ReassignmentStatus:
             "left_most_ms": most_ms,
             "throttle_bytes_per_second": seen.throttle_bytes_per_s,
             "stuck": seen.stuck or None,
-            "throttled_topics": sorted(replication_throttles(cluster, topics, deadline).topics) if topics else [],
-            "interrupted_plan": self._interrupted_plan(seen, cluster, deadline),
+            "throttled_topics": throttled,
+            "interrupted_plan": self._interrupted_plan(cluster, deadline) if has_work else None,
             "moves": [move_listing.listed(one) for one in seen.moves],
         }
 
-    def _interrupted_plan(self, seen: RunningMoves, cluster: Cluster, deadline: Deadline) -> str | None:
-        """Return the plan's id if its partitions are moving while no process carries out the plan."""
+    def _is_moving(self, seen: RunningMoves) -> bool:
         wanted = {target.place: target.replicas for target in self._targets}
-        if self._record is None or not any(wanted.get(move.rest.place) == move.rest.after for move in seen.moves):
+        return any(wanted.get(move.rest.place) == move.rest.after for move in seen.moves)
+
+    def _interrupted_plan(self, cluster: Cluster, deadline: Deadline) -> str | None:
+        """Return the plan's id if the plan is unfinished, and no process carries it out."""
+        if self._record is None:
             return None
         if self._next_journal_read.expired:
             unfinished = unfinished_reassignments(cluster, deadline)

@@ -138,6 +138,8 @@ def test_an_abandoned_move_that_still_copies_is_named_and_previewed_at_its_prese
         assert f"`logctl audit resume {plan_id}`" in status
         assert " at 30.0 KiB/s" in operator("audit", "resume", plan_id, "--dry-run").out
     bob("reassign", "throttle", "set", "1GiB", "-y")
+    wait_until(lambda: ": done" in bob("reassign", "status", code=None).out, "the end of the copy")
+    assert f"`logctl audit resume {plan_id}`" in bob("reassign", "status").out
     bob("audit", "resume", plan_id, "-y")
 
 
