@@ -6,10 +6,12 @@ steps:
       Cluster ${cluster.id}: ${size(brokers)} broker${size(brokers) == 1 ? '' : 's'},
       ${size(topics)} topic${size(topics) == 1 ? '' : 's'},
       ${size(partitions)} partition${size(partitions) == 1 ? '' : 's'}
+  # Leaves out the causes that only repeat a finding.
   - tell: >-
-      ${causes.map(c, (c.muted_until_ms == null ? c.severity : 'muted') + ': ' + c.subject + ': ' + c.title +
-      (c.detail == '' ? '' : '; ' + c.detail)) +
-      (size(causes) == 0 && !health.exists(h, h.offered) ? ['No finding'] : health.filter(h, h.offered).map(h,
+      ${known_causes.filter(c, c.kind != 'throttle-left' && !health.exists(h, c.detail.endsWith(h.sentence))).map(c,
+      (c.muted_until_ms == null ? c.severity : 'muted') + ': ' + c.subject + ': ' +
+      (c.detail.startsWith('no members') ? c.detail : c.title + (c.detail == '' ? '' : '; ' + c.detail))) +
+      (size(known_causes) == 0 && !health.exists(h, h.offered) ? ['No finding'] : health.filter(h, h.offered).map(h,
       h.severity + ': ' + h.subject + ': ' + h.sentence + ' (health check ' + h.check + ')')) +
       (health.all(h, h.offered) ? [] : ['This cluster does not offer all health checks; see `logctl cluster health`'])}
   - for_each: broker

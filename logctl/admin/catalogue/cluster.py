@@ -160,7 +160,11 @@ def _causes_of_brokers(item: Mapping[str, Any]) -> list[Cause]:
     HEALTH,
     example="--wait --timeout 2m",
     watch=Repeat(),
-    fact=[SnapshotFact("health", HealthFacts, None, _health_facts), ItemFact("causes", Cause, _causes_of_brokers)],
+    fact=[
+        SnapshotFact("health", HealthFacts, None, _health_facts),
+        ItemFact("causes", Cause, _causes_of_brokers),
+        ItemFact("known_causes", Cause, _causes_of_brokers, may_be_partial=True),
+    ],
 )
 def health(
     session: Session,

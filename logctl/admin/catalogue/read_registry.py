@@ -61,11 +61,12 @@ class SnapshotFact(NamedTuple):
 class ItemFact(NamedTuple):
     """A playbook variable that holds the field `name` of a read's only item; `fields`: the TypedDict of its entries.
     Such facts came after the first release, so a playbook's own variable of that name takes precedence.
-    `of_item` makes the variable of the whole item instead."""
+    `of_item` makes the variable of the whole item instead. `may_be_partial`: unread data does not fail the step."""
 
     name: str
     fields: type
     of_item: Callable[[Any], Any] | None = None
+    may_be_partial: bool = False
 
 
 Fact = RowsFact | SnapshotFact | ItemFact

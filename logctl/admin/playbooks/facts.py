@@ -166,7 +166,7 @@ def _from_snapshot(session: Session, facts: list[SnapshotFact], projection: Proj
 def _from_item(session: Session, read: RegisteredRead, fact: ItemFact) -> Any:
     view = read.poller({})(session)
     [item] = view.items
-    for failure in view.errors.values():
+    for failure in () if fact.may_be_partial else view.errors.values():
         raise Unreachable(failure.message, failure.hint)
     return item[fact.name] if fact.of_item is None else fact.of_item(item)
 

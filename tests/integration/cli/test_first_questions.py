@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 from confluent_kafka import Producer, TopicPartition
 from integration.cli.test_group_consequences import member
@@ -15,8 +16,9 @@ from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups.lag.commit_pattern import pattern_of
 from logctl.admin.groups.lag.probes import recent_logs
+from logctl.admin.health.causes.backlogs import BacklogReader
 from logctl.client.admin.partition_offsets import edges
-from logctl.common.errors import AccessDenied
+from logctl.common.errors import AccessDenied, Unreachable
 
 
 def lag(logctl, *words, code=0):
@@ -36,6 +38,12 @@ def test_fail_on_stalled_samples_until_it_can_tell(logctl, bootstrap, topic):
         assert "--for" in logctl("group", "lag", topic).err
         [group] = lag(logctl, topic, "--fail-on", "stalled", "--patience", "200ms", code=1)
     assert (group["diagnosis"], "group peek" in group["remedy"]) == ("stalled", True)
+
+
+def test_the_health_report_names_groups_that_cannot_be_read_and_goes_on(logctl, monkeypatch):
+    monkeypatch.setattr(BacklogReader, "read", Mock(side_effect=Unreachable("no coordinator")))
+    report = logctl("playbook", "run", "weekly-health-report")
+    assert (report.code, "no coordinator" in report.out, "Broker 1: " in report.out) == (0, True, True), report
 
 
 def test_the_commit_interval_is_read_from_the_offsets_topic(logctl, bootstrap, topic):

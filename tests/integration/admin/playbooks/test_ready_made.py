@@ -62,6 +62,7 @@ def test_the_health_report_names_checks_and_small_topics(shell: PlaybookShell, t
         shell("record", "produce", "small", str(tmp_path / "records"), "-b", node.address)
         report = shell("playbook", "run", "weekly-health-report", "-b", node.address).out
     assert "(health check forgotten-throttles)\n" in report
+    assert report.count("no reassignment is running") == 1
     assert "Topic small: " in report
     assert "leads 1 partition, holds 1 replica," in report
 
