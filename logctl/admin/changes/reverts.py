@@ -7,7 +7,6 @@ field of a pending edit reverts that edit, whatever the new value.
 
 from __future__ import annotations
 
-import shlex
 import time
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -28,11 +27,13 @@ from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.system.shell_words import quote
 from logctl.tier.names import TOPIC_SWITCH
 
 _KINDS: Final = ("topic", "quota", "acl", "user")
 _EXISTENCE: Final = ""
-_KEEP_RECORDS: Final = (_EXISTENCE, "retention.ms", "retention.bytes", "cleanup.policy", TOPIC_SWITCH)
+_KEEP_RECORDS: Final = ("retention.ms", "retention.bytes", "cleanup.policy", TOPIC_SWITCH)
+"""The deletion of a topic is only named, because the operator has asked for it with --delete."""
 _SHOWN: Final = 10
 
 
@@ -58,8 +59,8 @@ _Reverted = dict[JournalledPlan, list[_Edit]]
 
 
 def with_reverts(plan: Plan, session: Session) -> Plan:
-    """Return the plan with its `reverts` and `adoptions`. With a shared journal, a revert that deletes records needs a
-    prompt."""
+    """Return the plan with its `reverts` and `adoptions`. With a shared journal, a reverted setting that deletes
+    records needs a prompt."""
     edits = [edit for change in plan.changes for edit in _edits(change)]
     if not (resources := {*plan.declared, *(edit.resource for edit in edits)}):
         return plan
@@ -188,10 +189,8 @@ def _warning(reverted: _Reverted, is_refused: bool) -> Consequence:
 
 def _topic_command(edit: _Edit) -> str:
     """Return the command that makes this edit alone. An undo would also take back the rest of a journalled change."""
-    if edit.field == _EXISTENCE:
-        return f"logctl topic delete {edit.resource.name}"
     verb, setting = ("unset", edit.field) if edit.after is None else ("set", f"{edit.field}={edit.after}")
-    return f"logctl config {verb} --topic {edit.resource.name} {shlex.quote(setting)}"
+    return f"logctl config {verb} --topic {edit.resource.name} {quote(setting)}"
 
 
 def _refusal(deleting: _Reverted, direct_commands: Iterable[str]) -> Declined:

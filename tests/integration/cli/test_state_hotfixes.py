@@ -65,9 +65,19 @@ def follow_advice(operator, refused):
 
 
 def test_the_advice_spares_the_other_topics_of_a_change(bob, job):
-    bob("topic", "create", "s.new", "other", "-y")
-    follow_advice(bob, state(job, "s.own", "3d", "apply", "--delete", "-y", code=5, scope={"topics": ["s.*"]}))
-    assert {"s.new", "other"} & set(bob("topic", "list").out.split()) == {"other"}
+    state(job, "pair.a", "3d")
+    bob("topic", "create", "pair.b")
+    bob("config", "set", "--topics-matching", "pair.*", "retention.ms=20d", "-y")
+    follow_advice(bob, state(job, "pair.a", "3d", code=5))
+    assert "already matches" in state(job, "pair.a", "3d").err
+    assert "already matches" in state(job, "pair.b", "20d").err
+
+
+def test_delete_is_carried_out_and_names_the_creation_that_it_reverts(bob, job):
+    bob("topic", "create", "s.new", "-y")
+    applied = state(job, "s.own", "3d", "apply", "--delete", "-y", scope={"topics": ["s.*"]})
+    assert "(created topic s.new)" in applied.err
+    assert "s.new" not in bob("topic", "list").out.split()
 
 
 @pytest.mark.parametrize("topic", ["adopted", "saved"])
