@@ -87,7 +87,7 @@ class ListedProgress(TypedDict):
     stuck: Annotated[str | None, "why the reassignment cannot finish; null: not stuck"]
     throttled_topics: Annotated[list[str], "reassigned topics that are still throttled although no partition is moving"]
     interrupted_plan: Annotated[
-        str | None, "id for `logctl audit resume`, if partitions still move although their command has ended; else null"
+        str | None, "id for `logctl audit resume`, if an ended command has left moves or throttles; else null"
     ]
     moves: list[ListedMove]
 
