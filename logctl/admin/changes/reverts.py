@@ -23,11 +23,12 @@ from logctl.admin.changes.state_check import about
 from logctl.admin.changes.team.cluster_plans import plans_in
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.common.system.shell_words import quote
+from logctl.common.system.shell_words import join
 from logctl.tier.names import TOPIC_SWITCH
 
 _KINDS: Final = ("topic", "quota", "acl", "user")
@@ -54,7 +55,8 @@ class _Edit(NamedTuple):
         return f"{action} of {self.resource}"
 
 
-_Pending = dict[Resource, dict[str, list[tuple[JournalledPlan, _Edit]]]]
+_JournalledEdits = list[tuple[JournalledPlan, _Edit]]
+_Pending = dict[Resource, dict[str, _JournalledEdits]]
 _Reverted = dict[JournalledPlan, list[_Edit]]
 
 
@@ -77,20 +79,14 @@ def with_reverts(plan: Plan, session: Session) -> Plan:
     at_risk = {resource for step in plan.steps if step.risk is Risk.DESTRUCTIVE for resource in about(plan, step)}
     reverted: _Reverted = defaultdict(list)
     deleting: _Reverted = defaultdict(list)
-    commands = []
     for edit in edits:
-        direct = pending[edit.resource][edit.field]
-        if not _is_revert(edit, [earlier for _, earlier in direct]):
-            continue
-        if deletes := edit.resource.kind == "topic" and edit.resource in at_risk and edit.field in _KEEP_RECORDS:
-            commands.append(command_for(session.target, _topic_command(edit)))
-        for record, earlier in direct[-1:] if edit.field == _EXISTENCE else reversed(direct):
+        for record, earlier in _reverted_by(edit, pending[edit.resource]):
             reverted[record].append(earlier)
-            if deletes:
+            if edit.resource.kind == "topic" and edit.resource in at_risk and edit.field in _KEEP_RECORDS:
                 deleting[record].append(earlier)
     if not reverted:
         return plan
-    refusal = _refusal(deleting, commands) if deleting and journal.is_shared else None
+    refusal = _refusal(deleting, edits, session.target) if deleting and journal.is_shared else None
     return plan._replace(reverts=(_warning(deleting | reverted, bool(refusal)),), unprompted_refusal=refusal)
 
 
@@ -100,6 +96,8 @@ def _edits(change: Change) -> Iterator[_Edit]:
         return
     if before is None or after is None:
         yield _Edit(resource, _EXISTENCE, before is not None, after is not None)
+        configs = (after or {}).get("configs") or {}
+        yield from (_Edit(resource, name, None, configs[name]) for name in _KEEP_RECORDS if name in configs)
         return
     for section in ("configs", "limits"):
         for name, value in (after.get(section) or {}).items():
@@ -114,11 +112,10 @@ def _pending_edits(
     direct: _Pending = defaultdict(lambda: defaultdict(list))
     for record in records:
         for change in _sent_changes(record, resources):
-            fields = direct[change.resource]
             if record.is_of_state_files:
-                fields[_EXISTENCE].clear()  # the files have adopted the resource
+                direct[change.resource][_EXISTENCE].clear()  # the files have adopted the resource
             for edit in _edits(change):
-                earlier = fields[edit.field]
+                earlier = direct[change.resource][edit.field]
                 if edit.field == _EXISTENCE:
                     direct[change.resource] = defaultdict(list, {_EXISTENCE: earlier})
                 if record.is_of_state_files or Adoption(edit.name, record.plan_id) in adopted:
@@ -141,6 +138,15 @@ def _sent_changes(record: JournalledPlan, resources: Collection[Resource]) -> li
     steps = (step for number, step in enumerate(plan.steps) if record.step(number).state not in ("not begun", FAILED))
     sent = {resource for step in steps for resource in about(plan, step) if resource in resources}
     return [change for change in plan.changes if change.resource in sent]
+
+
+def _reverted_by(edit: _Edit, fields: Mapping[str, _JournalledEdits]) -> _JournalledEdits:
+    """Return the resource's pending edits that this edit takes back. A deletion takes back those of every field."""
+    direct = fields.get(edit.field, [])
+    if _is_revert(edit, [earlier for _, earlier in direct]):
+        return direct[-1:] if edit.field == _EXISTENCE else direct[::-1]
+    is_deletion = edit.field == _EXISTENCE and not edit.after
+    return [edits[-1] for field, edits in fields.items() if is_deletion and edits and field != _EXISTENCE]
 
 
 def _is_revert(edit: _Edit, pending: Sequence[_Edit]) -> bool:
@@ -187,16 +193,23 @@ def _warning(reverted: _Reverted, is_refused: bool) -> Consequence:
     return warning("changes-reverted", message, advice, changes=changes, refused=is_refused)
 
 
-def _topic_command(edit: _Edit) -> str:
-    """Return the command that makes this edit alone. An undo would also take back the rest of a journalled change."""
-    verb, setting = ("unset", edit.field) if edit.after is None else ("set", f"{edit.field}={edit.after}")
-    return f"logctl config {verb} --topic {edit.resource.name} {quote(setting)}"
+def _topic_command(topic: Resource, edits: Iterable[_Edit]) -> str | None:
+    """Return the command that gives the topic the plan's retention settings at once, if one command can.
+
+    A part of these settings could delete more than the plan, and so could the undo of a whole journalled change."""
+    values = {edit.field: edit.after for edit in edits if edit.resource == topic and edit.field in _KEEP_RECORDS}
+    settings = [f"{name}={value}" for name, value in values.items() if value is not None]
+    if 0 < len(settings) < len(values):
+        return None
+    return join(["logctl", "config", "set" if settings else "unset", "--topic", topic.name, *(settings or values)])
 
 
-def _refusal(deleting: _Reverted, direct_commands: Iterable[str]) -> Declined:
-    commands = listed((f"`{command}`" for command in direct_commands), _SHOWN)
+def _refusal(deleting: _Reverted, edits: Sequence[_Edit], target: ClusterTarget) -> Declined:
+    topics = dict.fromkeys(earlier.resource for reverted in deleting.values() for earlier in reverted)
+    commands = [f"`{command_for(target, line)}`" for topic in topics if (line := _topic_command(topic, edits))]
+    directly = f"run {listed(commands, _SHOWN)}, or " if len(commands) == len(topics) else ""
     return Declined(
         f"nothing was changed, because the plan would delete records by reverting {_changes_text(deleting)}",
-        f"to keep the records, put the cluster's present values into the state files; to delete the records, run "
-        f"{commands}, or confirm `state apply` at its prompt in a terminal",
+        "to keep the records, put the cluster's present values into the state files; to delete the records, "
+        f"{directly}confirm `state apply` at its prompt in a terminal",
     )

@@ -191,3 +191,26 @@ def test_a_hotfix_that_was_set_back_protects_only_from_its_own_value(bob, job):
     hotfix(bob, "back", "30d")
     state(job, "back", "1d", code=5)
     assert "reverts" not in state(job, "back", "20d").err
+
+
+def test_the_retention_of_a_topic_from_the_shell_is_protected_until_it_is_adopted(bob, job):
+    bob("topic", "create", "by-hand", "--config", "retention.ms=30d")
+    state(job, "by-hand", "1d", code=5)
+    state(job, "by-hand", "30d")
+    assert "reverts" not in state(job, "by-hand", "1d").err
+
+
+def test_a_deletion_names_the_hotfix_of_its_topic(bob, job):
+    state(job, "d.old", "3d")
+    name = hotfix(bob, "d.old", "20d")
+    assert name in state(job, "d.new", "3d", "apply", "--delete", "-y", scope={"topics": ["d.*"]}).err
+
+
+def test_the_advice_sets_policy_and_retention_together(bob, job):
+    state(job, "both", "1d")
+    bob("config", "set", "--topic", "both", "cleanup.policy=compact", "-y")
+    file = b"owner: shop\ntopics: [{name: both, configs: {cleanup.policy: 'compact,delete', retention.ms: 30d}}]"
+    refused = job("state", "apply", "-", "-y", stdin=file, code=5)
+    assert refused.err.count("`logctl ") == 1
+    follow_advice(bob, refused)
+    assert "already matches" in job("state", "apply", "-", "-y", stdin=file).err
