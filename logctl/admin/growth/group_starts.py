@@ -13,7 +13,6 @@ group is read while the offsets are pending, and the transaction is aborted if t
 
 from __future__ import annotations
 
-import shlex
 import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -41,6 +40,7 @@ from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
+from logctl.common.system import shell_words
 from logctl.security.acl import AclOperation
 
 _TRANSACTIONAL_PREFIX: Final = "logctl-offsets-"
@@ -132,7 +132,7 @@ def _grant_command(session: Session) -> str:
     access = session.connection_settings.access
     user = access.login.user if access and access.login else None
     return (
-        f"logctl acl add --principal {shlex.quote('User:' + (user or 'NAME'))} "
+        f"logctl acl add --principal {shell_words.quote('User:' + (user or 'NAME'))} "
         f"--transactional-id {_TRANSACTIONAL_PREFIX} --pattern prefixed --operation write"
     )
 

@@ -7,10 +7,10 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from datetime import datetime
-from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.common.patterns import matches
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
@@ -74,7 +74,7 @@ def resource_filter(own: Collection[str], client_ids: Collection[str] = ()) -> C
     def is_related(resource: str) -> bool:
         kind, _, name = resource.partition(" ")
         if kind == "acl":
-            return any(fnmatchcase(entry, name) for entry in own)
+            return any(matches(entry, [name]) for entry in own)
         return name in client_ids or not client_ids if kind == "client" else resource in own
 
     return is_related
