@@ -12,7 +12,8 @@ from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.plan import ApplyState, ServiceOperations, empty_kind_plan
+from logctl.admin.state.kind_plan import empty_kind_plan
+from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_throttles
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics

@@ -15,7 +15,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.plan import ServiceOperations, undeclared_names
+from logctl.admin.state.kind_plan import undeclared_names
+from logctl.admin.state.plan import ServiceOperations
 from logctl.admin.wording import listed
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin.definitions import ConnectorDefinition, definition_from

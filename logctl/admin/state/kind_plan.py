@@ -1,0 +1,66 @@
+"""The part of a state plan for one kind of resource, and the undeclared resources that the part reports."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.operation import Plan
+from logctl.admin.state.files import Declared
+
+
+class KindPlan(NamedTuple):
+    """What one kind asks for. `unverified`: warnings about declarations that are neither known to hold nor applied.
+    `uncompared`: the existing users who keep their passwords."""
+
+    given: list[Plan]
+    taken: list[Plan]
+    undeclared: list[str]
+    refused: list[str]
+    warnings: list[str]
+    unverified: list[str]
+    uncompared: Sequence[str] = ()
+
+
+def empty_kind_plan() -> KindPlan:
+    return KindPlan([], [], [], [], [], [])
+
+
+def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | str, called: str) -> bool:
+    """Whether this undeclared thing is in an owner's scope. It is then reported; the scopes of two owners are
+    refused."""
+    claimants = declared.claimants(kind, thing)
+    if len(claimants) > 1:
+        part.refused.append(
+            f"{called} matches `scope.{kind}` in the state files of two owners: {' and '.join(claimants)}; "
+            "narrow one of the scopes"
+        )
+    elif claimants and (where := declared.spared.get((kind, str(thing)))):
+        part.refused.append(
+            f"--delete would delete {called}, which {where} declares: subfolders are not read, "
+            "so name that folder too, or name the files to apply instead of their folder"
+        )
+    elif claimants:
+        part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
+    return len(claimants) == 1
+
+
+def undeclared_names(
+    report: KindPlan, declared: Declared, kind: str, noun: str, existing: Sequence[str]
+) -> tuple[str, ...]:
+    """Return the names of a service's section that `delete` would remove; an owner without the section removes none."""
+    wanted = {str(item.wanted) for item in declared.of(kind)}
+    report.warnings.extend(declared.scope_warnings(kind, existing))
+    names = []
+    for name in (name for name in existing if name not in wanted):
+        owners = declared.claimants(kind, name)
+        if len(owners) == 1 and (owners[0], kind) not in declared.sections:
+            kept = (
+                f"even with --delete, no {noun} in the scope of owner {owners[0]} (`scope.{kind}`) is deleted: "
+                f"that owner's state files have no section `{kind}` to declare which {noun}s should exist"
+            )
+            report.warnings.extend({kept} - set(report.warnings))
+        elif is_undeclared(declared, report, kind, name, f"{noun} {name}"):
+            names.append(name)
+    return tuple(names)
