@@ -68,7 +68,7 @@ def with_reverts(plan: Plan, session: Session) -> Plan:
         return plan
     began_s = time.monotonic()
     try:
-        journal = journal_to_read(session.cluster, whole=True)
+        journal = journal_to_read(session.cluster, whole=True, about=resources)
         records = plans_in(journal, plan.cluster_id, whole=True)
         adopted = {entry.declaration for entry in ADOPTIONS.stored(session.cluster)}
     except (UsageError, OperationFailed) as error:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.mark import is_shared, warn_of_missing_mark
 from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
@@ -24,9 +27,10 @@ def journal_to_write(session: Session, plan: Plan | None = None) -> Journal:
     return PublishingJournal(session)
 
 
-def journal_to_read(cluster: Cluster, *, whole: bool = False) -> Journal:
+def journal_to_read(cluster: Cluster, *, whole: bool = False, about: Collection[Resource] | None = None) -> Journal:
     """Return this machine's journal, with the team's unfinished work if the cluster is shared. `whole`: with its
-    finished work too, which takes longer as the history grows."""
+    finished work too, which takes longer as the history grows. `about`: the team's finished plans are left out
+    unless they change one of these resources."""
     if not is_shared(cluster):
         warn_of_missing_mark(cluster)
         return Journal()
@@ -34,7 +38,7 @@ def journal_to_read(cluster: Cluster, *, whole: bool = False) -> Journal:
     from logctl.admin.changes.team.publishing import publish_pending, unpublished_ids
 
     publish_pending(cluster)
-    journal = MergedJournal(cluster, whole=whole)
+    journal = MergedJournal(cluster, whole=whole, about=about)
     journal.closed_ids -= unpublished_ids(cluster)
     return journal
 

@@ -6,14 +6,16 @@ under one id, and its number in that turn. Turns are ordered as they first appea
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from heapq import merge
 from typing import Any, Final
 
 from logctl.admin.changes.journal import Journal, owner_name
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.team.admission import admitted
 from logctl.admin.sharing.lease import lease_owners
-from logctl.admin.sharing.tables import table_of
+from logctl.admin.sharing.tables import DocumentTable, table_of
 from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIENCE_S
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -25,18 +27,20 @@ _LAST_EVENTS: Final = ("ended", "playbook-ended")
 
 
 class MergedJournal(Journal):
-    """The journal as it is when the object is made. `whole`: with the finished work of others."""
+    """The journal as it is when the object is made. `whole`: with the finished work of others. `about`: of
+    their finished plans, only those that change these resources are needed."""
 
     is_shared = True
 
-    def __init__(self, cluster: Cluster, *, whole: bool) -> None:
+    def __init__(self, cluster: Cluster, *, whole: bool, about: Collection[Resource] | None = None) -> None:
         super().__init__()
         shared: list[Entry | None] = []
         for place in (OPEN_WORK, HISTORY) if whole else (OPEN_WORK,):
             table = table_of(cluster, place)
             if error := table.refresh(cluster):
                 self.fault = error.message
-            shared += (admitted(entry, cluster.cluster_id or "") if entry else None for _, entry in table.documents())
+            documents = documents_about(table, about) if about and place == HISTORY else table.documents()
+            shared += (admitted(entry, cluster.cluster_id or "") if entry else None for _, entry in documents)
             if place == OPEN_WORK:
                 self.open_ids = frozenset(entry["id"] for entry in shared if entry)
         local = list(super().entries())
@@ -67,6 +71,20 @@ class MergedJournal(Journal):
             cluster.warn_operator("a change that is shown as interrupted may be running: its lease cannot be read")
         own = owner_name(self.folder)
         return {group.removeprefix(LEASE_PREFIX) for group, owner in owners.items() if owner not in (None, own)}
+
+
+def documents_about(table: DocumentTable, resources: Collection[Resource]) -> Iterator[tuple[str, Entry | None]]:
+    """Yield the documents, except those of plans that change none of the resources. Of such a plan, only the first
+    entry of each turn is parsed. A document's name is 'ID/SERIAL'."""
+    names = list(table.names())
+    is_related: dict[str, bool] = {}
+    for name in names:
+        if name.endswith(".0") and (entry := table.document(name)):
+            with suppress(LookupError, TypeError):  # the entry has no plan, or is malformed
+                is_changed = any((change["kind"], change["name"]) in resources for change in entry["plan"]["changes"])
+                plan_id = name.partition("/")[0]
+                is_related[plan_id] = is_changed or is_related.get(plan_id, False)
+    yield from ((name, table.document(name)) for name in names if is_related.get(name.partition("/")[0], True))
 
 
 def merged(local: Iterable[Entry], shared: Iterable[Entry]) -> list[Entry]:

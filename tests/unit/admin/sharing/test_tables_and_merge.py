@@ -4,7 +4,8 @@ from random import Random
 
 import pytest
 
-from logctl.admin.changes.team.merged import merged
+from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.team.merged import documents_about, merged
 from logctl.admin.sharing.tables import MAX_PARTS, PART_BYTES, DocumentTable
 from logctl.admin.sharing.topics import OPEN_WORK
 from logctl.wire.records import Record
@@ -15,6 +16,14 @@ def table_with(records):
     for key, value in records:
         table.add(Record(0, 0, key, value, ()))
     return table
+
+
+def test_only_plans_that_are_known_to_change_other_resources_are_left_out():
+    orders, prices = ({"plan": {"changes": [{"kind": "topic", "name": name}]}} for name in ("orders", "prices"))
+    kept = {"hotfix/a.0": orders, "hotfix/a.1": {}, "hotfix/b.0": prices, "expired/a.1": {}, "bad/a.0": {"plan": 1}}
+    documents = kept | {"other/a.0": prices, "other/a.1": {}, "other/b.0": {"event": "resumed"}}
+    table = table_with(record for named in documents.items() for record in table_with([]).records_of(*named))
+    assert dict(documents_about(table, {Resource("topic", "orders")})) == kept
 
 
 @pytest.mark.parametrize("seed", range(5))
