@@ -7,7 +7,7 @@ from typing import NamedTuple
 from support.change_laws.operator import Crash
 from support.change_laws.prediction import predict, resource_of, stated_facts
 
-_USAGE_ERROR, _PARTLY_DONE = 2, 4
+_USAGE_ERROR, _PARTLY_DONE, _DECLINED = 2, 4, 5
 
 
 class Law(Enum):
@@ -42,7 +42,8 @@ class Judge:
         self.state = reader.read()
 
     def preview(self, operator, line):
-        """Return the command's plan. If the dry run refuses the command, check the real refusal and return None."""
+        """Return the command's plan. If the dry run refuses the command, or announces that -y is refused, check the
+        real refusal and return None."""
         before = self.state
         result = self._run(operator, f"{line} --dry-run -o json")
         self._expect(Law.DRY_RUN, before)
@@ -52,6 +53,11 @@ class Judge:
             return None
         for change in result.json["changes"]:
             self._expect(Law.EFFECT, before | stated_facts(change, "before"))
+        if _needs_prompt(result.json):
+            code = self._run(operator, f"{line} -y").code
+            _require(Law.REFUSAL, code == _DECLINED, "-y did not decline the revert of a hotfix")
+            self._expect(Law.REFUSAL, before)
+            return None
         return result.json
 
     def apply(self, operator, line, plan, crash_after=None):
@@ -134,6 +140,12 @@ class Judge:
 
 def is_reversible(plan):
     return bool(plan["steps"]) and all(step["undo"] for step in plan["steps"])
+
+
+def _needs_prompt(plan):
+    """Return whether the plan announces that it would delete records by reverting a hotfix."""
+    consequences = plan.get("consequences", ())
+    return any(entry["kind"] == "changes-reverted" and entry["fields"]["refused"] for entry in consequences)
 
 
 def differences(state, other):

@@ -43,6 +43,11 @@ def test_every_example(judge, operators):
     run_examples(judge, operators[0], seed=0)
 
 
+def test_a_refused_revert_changes_nothing(judge, operators):
+    """The file lacks the retention of 30 days with which topic orders was created."""
+    assert judge.preview(operators[0], "state apply state.yaml --delete") is None
+
+
 @pytest.mark.parametrize("seed", seeds("1-5"), ids="seed-{}".format)
 def test_random_changes(judge, operators, seed):
     run_random(judge, operators, seed)
