@@ -149,6 +149,9 @@ class Plan(NamedTuple):
     def document(self) -> dict[str, Any]:
         """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
         later."""
+        aims = dict(self.aims)
+        if self.adoptions:  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
+            aims["adoptions"] = [entry._asdict() for entry in self.adoptions]
         document: dict[str, Any] = concealed(
             {
                 "logctl_plan": PLAN_VERSION,
@@ -166,8 +169,7 @@ class Plan(NamedTuple):
                 **({"consequences": [entry.document() for entry in self.consequences]} if self.consequences else {}),
                 **({"services": self.services} if self.services else {}),
                 **({"service_ids": self.service_ids} if self.service_ids else {}),
-                **({"aims": self.aims} if self.aims else {}),
-                **({"adoptions": [entry._asdict() for entry in self.adoptions]} if self.adoptions else {}),
+                **({"aims": aims} if aims else {}),
             }
         )
         return document

@@ -40,9 +40,11 @@ def plan_from(document: object, where: str) -> Plan:
         node.refuse(f"logctl_plan: plan format {version!r} is not supported; this logctl reads format {PLAN_VERSION}")
     node.only(
         "logctl_plan title cluster_id changes steps notes warnings wants summary consequences services service_ids "
-        "aims adoptions command"
+        "aims command"
     )
     identities = node["service_ids"]
+    aims = dict(node["aims"].mapping()) if node["aims"].value else {}
+    adoptions = node["aims"]["adoptions"].each() if aims.pop("adoptions", None) else []
     return Plan(
         title=node["title"].text(),
         changes=tuple(_change(entry) for entry in node["changes"].each()),
@@ -54,8 +56,8 @@ def plan_from(document: object, where: str) -> Plan:
         summary=node["summary"].texts(),
         services=_named_texts(node["services"]),
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
-        aims=node["aims"].mapping() if node["aims"].value else {},
-        adoptions=tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in node["adoptions"].each()),
+        aims=aims,
+        adoptions=tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in adoptions),
     ).with_implied_changes()
 
 

@@ -8,9 +8,10 @@ import shlex
 
 import pytest
 from support.clusters.local_cluster import several_up
-from support.team import Operator, share
+from support.team import Operator, share, team_table
 
 from logctl import api
+from logctl.admin.sharing.topics import DECLARATIONS
 
 
 @pytest.fixture(scope="module")
@@ -90,6 +91,18 @@ def test_edits_after_an_adopted_hotfix_are_no_reverts(bob, job, topic):
         state(job, topic, "20d")
     assert "state files" not in newest(bob)["title"]
     assert "reverts" not in state(bob, topic, "3d").err
+
+
+def test_adoptions_are_saved_among_the_aims_and_stored_once_for_each_field(bob, job, address):
+    state(job, "again", "3d")
+    for retention in ("20d", "30d"):
+        adoption = {"name": "topic/again/retention.ms", "plan_id": hotfix(bob, "again", retention)}
+        plan = json.loads(state(job, "again", retention, "plan", "-o", "json").out)
+        assert "adoptions" not in plan  # release 0.5.0 would refuse the plan
+        assert plan["aims"] == {"adoptions": [adoption]}
+        state(job, "again", retention)
+    with team_table(address, DECLARATIONS) as (_, table):
+        assert [entry["plan_id"] for name, entry in table.documents() if "/again/" in name] == [adoption["plan_id"]]
 
 
 def test_an_adopted_topic_can_be_deleted(bob, job):
