@@ -48,7 +48,6 @@ STORED_TEXT = {
     "admin/changes/history.py:title": "the owners of state files, which a journalled plan has only in its title",
     "admin/history_filter.py:_authors": "the author of a journal entry, with the caller of sudo",
     "admin/state/lint.py:_finding": "the FILE:LINE with which every reader of files begins its errors",
-    "admin/timeline/changes.py:_resource": "the group of a member, in the name of a journalled resource",
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",
     "engine/simulation/machine.py:_log_event": "a simulated node's log, in which an internal fault fails the run",
     "services/sql/admin/queries/reads.py:service_condition": "the status that an earlier release has stored",

@@ -31,8 +31,10 @@ def affected_resources(record: JournalledPlan) -> list[str]:
         affected = {
             _resource(change["kind"], change["name"], change.get("before") is None)
             for change in record.document["changes"]
-            if change["kind"] != "throttles" or not record.moves_replicas
+            if change["kind"] != "member" and (change["kind"] != "throttles" or not record.moves_replicas)
         }
+        removals = (step for step in record.document["steps"] if step["action"] == "member.remove")
+        affected.update(f"group {step['arguments']['group']}" for step in removals)
         if affected and _ANY_CLIENT not in affected:
             return [_NO_CLIENT] if _was_refused(record) else sorted(affected)
     return []
@@ -53,8 +55,6 @@ def _resource(kind: str, name: str, is_new: bool) -> str:
         return f"topic {name.partition(':')[0]}"
     if kind == "user" and is_new:
         return _NO_CLIENT
-    if kind == "member":
-        return f"group {name.partition(' of group ')[2]}"
     return f"{kind} {name}" if kind in ("topic", "group", "sharing") else _ANY_CLIENT
 
 

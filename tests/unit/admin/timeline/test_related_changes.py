@@ -7,8 +7,8 @@ from logctl.admin.timeline.changes import group_filter, related_changes
 from logctl.admin.timeline.group_log import GroupLog, MemberChange
 
 
-def is_shown(kind, name, outcome="done", **past):
-    document = {"changes": [{"kind": kind, "name": name, "before": None}], "steps": []}
+def is_shown(kind, name, outcome="done", steps=(), **past):
+    document = {"changes": [{"kind": kind, "name": name, "before": None}], "steps": steps}
     record = JournalledPlan("id", {"at": "1970-01-01T00:00:05Z", "plan": document})
     record.outcome = outcome
     return any(related_changes([record], group_filter("billing", ["orders"], ()), **past))
@@ -27,6 +27,12 @@ def is_shown(kind, name, outcome="done", **past):
 def test_changes_of_other_resources_are_left_out(kind, related, unrelated):
     assert is_shown(kind, related)
     assert not is_shown(kind, unrelated)
+
+
+@pytest.mark.parametrize("group", ["billing", "other"])
+def test_the_removal_of_a_member_concerns_only_its_group(group):
+    steps = [{"action": "member.remove", "arguments": {"group": group}}]
+    assert is_shown("member", f"a client of group x of group {group}", steps=steps) == (group == "billing")
 
 
 def test_a_refused_change_is_left_out():
