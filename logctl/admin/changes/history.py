@@ -86,22 +86,25 @@ class JournalledPlan:
 
     @property
     def title(self) -> str:
+        return str(self.document.get("title", ""))
+
+    @property
+    def description(self) -> str:
         """Return what the plan does. All plans of the same state files have one title, so their steps are named, the
         destructive steps first."""
-        title = str(self.document.get("title", ""))
         if not (self.is_of_state_files and (steps := self.document["steps"])):
-            return title
+            return self.title
         steps = [step for step in steps if not step["action"].startswith("throttles.")] or steps
         sentences = [step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive")]
         if len(work := listed(sentences)) > _STEPS_WIDTH:
             first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
             work = listed([first, *sentences[1:]], 1)
-        owners = title.removeprefix(STATE_FILES_TITLE).split(" and owner ")
+        owners = self.title.removeprefix(STATE_FILES_TITLE).split(" and owner ")
         return f"{work} (state files of {owners[0] if len(owners) == 1 else f'{len(owners)} owners'})"
 
     @property
     def is_of_state_files(self) -> bool:
-        return str(self.document.get("title", "")).startswith(STATE_FILES_TITLE)
+        return self.title.startswith(STATE_FILES_TITLE)
 
     @property
     def cluster_id(self) -> str | None:

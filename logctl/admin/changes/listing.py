@@ -37,6 +37,7 @@ class ListedPlan(TypedDict):
     login: Annotated[str | None, "the author's SASL user, on a shared cluster"]
     command: str
     title: str
+    description: Annotated[str, "the title; for a plan of state files, a summary of its steps"]
     context: Annotated[str | None, "the context used for the change; null if no context was used"]
     bootstrap: Annotated[str, "bootstrap addresses used for the change"]
     cluster_id: str | None
@@ -94,6 +95,11 @@ def author_text(plan: Mapping[str, Any]) -> str:
     return f"{plan['by']} as {plan['login']}" if plan.get("login") else str(plan["by"])
 
 
+def description_of(plan: Mapping[str, Any]) -> str:
+    """Return what the plan does. The dashboard's recordings from earlier releases have only the title."""
+    return str(plan.get("description") or plan["title"])
+
+
 def overrides_cell(plan: Mapping[str, Any]) -> str | None:
     """Return the plan's overrides as one cell. A dashboard recording of an older release has none."""
     overrides = plan.get("overrides", ())
@@ -114,7 +120,7 @@ LISTED = Listing(
         Column("STATE", _state_text, value=lambda plan: plan["state"]),
         Column("BY", author_text, spare=DETAIL),
         Column("WHERE", lambda plan: plan["context"] or plan["bootstrap"], spare=USEFUL),
-        plain("WHAT", "title", prose=True),
+        Column("WHAT", description_of, prose=True, field="description"),
         plain("COMMAND", "command", wide=True, prose=True),
         plain("CLUSTER", "cluster_id", wide=True),
         plain("UNDOES", "undoes", wide=True),
@@ -137,6 +143,7 @@ def listed(record: JournalledPlan) -> ListedPlan:
         "login": record.login,
         "command": record.command,
         "title": record.title,
+        "description": record.description,
         "context": record.context,
         "bootstrap": record.bootstrap,
         "cluster_id": record.cluster_id,

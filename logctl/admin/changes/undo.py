@@ -102,7 +102,7 @@ class UndoPlan(NamedTuple):
             )
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
         undo = Plan(
-            f"undo {self.record.plan_id}: {plan.title if self.record.is_foreign else self.record.title}",
+            f"undo {self.record.plan_id}: {plan.title}",
             changes=tuple(
                 _reversed_change(change, state_of(snapshot, change.resource), self.record) for change in changes
             ),

@@ -106,7 +106,7 @@ def related_changes(
         with suppress(ValueError):
             at_ms = round(datetime.fromisoformat(record.at).timestamp() * 1000)
             if not (resources := affected_resources(record)) or any(applies(name, at_ms) for name in resources):
-                yield at_ms, change_text(record.title, record.state, record.login or record.by)
+                yield at_ms, change_text(record.description, record.state, record.login or record.by)
 
 
 def _left_ms(log: GroupLog | None) -> float:

@@ -75,7 +75,7 @@ def stopped_work(session: Session, journal: Journal) -> list[StoppedWork]:
     leftovers = _leftovers(session, records) if plans else {}
     stopped = [run for run in runs.values() if not journal.is_running(run.work_id)]
     for record in plans:
-        work = StoppedWork(record.plan_id, record.title, record.by, record.at, record.state, record=record)
+        work = StoppedWork(record.plan_id, record.description, record.by, record.at, record.state, record=record)
         is_incomplete = record.state in (INTERRUPTED, UNKNOWN) and not _is_reached(session, record)
         stopped.append(work._replace(is_incomplete=is_incomplete, leftover=leftovers.get(record.plan_id, "")))
     return [work for work in stopped if work.work_id not in journal.unread_leases]

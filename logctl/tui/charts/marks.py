@@ -8,6 +8,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.listing import description_of
 from logctl.admin.timeline.changes import change_text
 from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item
@@ -69,7 +70,7 @@ def _without_repeats(events: Sequence[TimeMark]) -> list[TimeMark]:
 
 def _change_marks(store: ReadingStore, is_related: Callable[[str], bool]) -> Iterator[TimeMark]:
     for change in store.items(CHANGES.name):
-        text = change_text(change["title"], change["state"], change.get("login") or change["by"])
+        text = change_text(description_of(change), change["state"], change.get("login") or change["by"])
         sign = OTHER_CHANGE if change.get("affects") and not any(map(is_related, change["affects"])) else CHANGE
         with suppress(ValueError):
             yield TimeMark(datetime.fromisoformat(change["at"]).timestamp(), sign, text, change)

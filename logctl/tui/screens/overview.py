@@ -8,6 +8,7 @@ from functools import lru_cache
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.changes.listing import description_of
 from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.listings.columns import Column, count, frequency, plain, size
 from logctl.admin.listings.units import count_text, size_text
@@ -333,7 +334,7 @@ def _change_columns(width: int) -> Sequence[TableColumn]:
     return [
         listed(Column("WHEN", change_time), lambda change: MUTED),
         listed(plain("STATE", "state"), change_style),
-        listed(plain("CHANGE", "title", prose=True)),
+        listed(Column("CHANGE", description_of, prose=True, field="description")),
         listed(plain("BY", "by", spare=1), lambda change: MUTED),
     ]
 

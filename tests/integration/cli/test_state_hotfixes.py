@@ -129,17 +129,18 @@ def test_a_hotfix_is_protected_from_any_value_until_an_apply_declares_it(bob, jo
     assert "already matches" in state(job, "pending", "2d").err
 
 
-def test_a_run_of_many_owners_has_a_short_title(job):
+def test_a_run_of_many_owners_has_a_short_description(job):
     text = "---\n".join(f"owner: team-{n}\ntopics: [{{name: events-of-team-{n}}}]\n" for n in range(9))
     job("state", "apply", "-", "-y", stdin=text.encode())
-    assert len(newest(job)["title"]) < 160
+    assert len(newest(job)["description"]) < 160
 
 
 def test_the_undo_of_a_run_is_a_hotfix(bob, job):
     state(job, "undone", "20d")
     state(job, "undone", "3d")
     run = newest(bob)
-    assert "retention.ms" in run["title"]
+    assert "retention.ms" in run["description"]
+    assert run["title"] == "make the cluster match the resources declared in the state files of owner shop"
     bob("audit", "undo", run["name"], "-y")
     state(job, "undone", "3d", code=5)
 

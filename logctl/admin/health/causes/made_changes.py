@@ -61,13 +61,13 @@ def ended_ms(record: JournalledPlan) -> int:
 def made_change(record: JournalledPlan, commands: Iterable[str]) -> MadeChange:
     """Describe a plan for the remedies with these commands. Raises UsageError for a plan that cannot be read."""
     if record.undoes:
-        return MadeChange(ended_ms(record), record.title, frozenset(), (), undoes=record.undoes)
+        return MadeChange(ended_ms(record), record.description, frozenset(), (), undoes=record.undoes)
     plan = record.plan()
     actions, changed = {step.action for step in plan.steps}, list(_changed_settings(plan))
     resources = {change.resource for change in plan.changes}.union(*(step.about for step in plan.steps))
     return MadeChange(
         ended_ms(record),
-        record.title,
+        record.description,
         frozenset(
             command
             for command in commands
