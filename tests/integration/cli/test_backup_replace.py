@@ -71,38 +71,24 @@ def test_a_used_topic_is_replaced_on_request_and_no_group_skips_a_record(site, o
     site.run("backup verify")
 
 
-def test_accidental_successors_are_refused_with_commands_that_restore_all_topics(site):
+def test_accidental_successors_are_restored_with_commands_that_add_the_earlier_topics(site):
     site.run(f"topic alter {site.topic} --config retention.ms=1d -y")
     for values in ("xy", "z"):
         site.run(f"topic delete {site.topic} -y")
         site.produce(values)
     site.run(f"topic delete {site.topic} -y")
-    refusal = site.run(f"backup restore --topic {site.topic}", 5)
-    assert "1 record, then 2 records, then 3 records" in refusal
-    newest, middle, oldest = re.findall(r"`logctl ([^`]*)`", refusal)
-    assert advised(site.run(f"{newest} -y")) == f"{middle} -y"
-    assert advised(site.run(f"{middle} -y")) == f"{oldest} -y"
-    site.run(f"{oldest} -y")
+    result = site.run(f"backup restore --topic {site.topic}")
+    assert site.values(site.topic) == "z"
+    for command in re.findall(r"`logctl ([^`]*)`", result):
+        site.run(f"{command} -y")
     assert site.values(site.topic) == "abcxyz"
 
 
-@pytest.mark.parametrize(("has_settings", "code"), [(False, 0), (True, 5)])
-def test_a_saved_auto_created_successor_is_refused_only_if_it_lacks_the_settings(site, has_settings, code):
-    if has_settings:
-        site.run(f"topic alter {site.topic} --config retention.ms=1d -y")
-    site.run(f"topic delete {site.topic} -y")
-    site.produce("x")
-    site.save()
-    assert f"--as {site.copy}" in site.restore("--dry-run", code)
-
-
-@pytest.mark.parametrize("options", ["", "--config retention.ms=1d", "--partitions 2"])
-def test_a_deliberate_successor_is_restored(site, options, tmp_path, monkeypatch):
+def test_a_successor_that_another_tool_created_is_restored(site, tmp_path, monkeypatch):
     site.run(f"topic alter {site.topic} --config retention.ms=1d -y")
-    restore = recreate(site, "x", options)
+    restore = recreate(site, "x")
     site.run(f"topic delete {site.topic} -y")
-    if options:
-        monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "without-journal"))
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "without-journal"))
     assert "not that of the earlier topic (3 records)" in site.run(f"{restore} -y")
     assert site.values(site.topic) == "x"
 

@@ -27,12 +27,7 @@ from logctl.services.backup.admin.restore_advice import replace_command
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
-from logctl.services.backup.admin.successors import (
-    ReplaceCommand,
-    namesake_warnings,
-    preferred_source,
-    refuse_accidental_successor,
-)
+from logctl.services.backup.admin.successors import ReplaceCommand, namesake_warnings, preferred_source
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
 from logctl.services.backup.model.selection import TopicSource, around, existing_topics, namesakes, source_of
 from logctl.services.backup.model.store import BackupStore
@@ -83,7 +78,7 @@ class RestoreRequest(NamedTuple):
         sources = [self._chosen_source(session, store, points, name, until_ms) for name in names]
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
-        planned, refused = self._topic_plans(session, store, points, sources, warnings)
+        planned, refused = self._topic_plans(session, store, sources, warnings)
         plans, accepted = list(planned.values()), [source for source in sources if source["topic"] in planned]
         for source in accepted:
             kept_id = self._target_id(session, source["topic"]) if self.replace else None
@@ -112,12 +107,7 @@ class RestoreRequest(NamedTuple):
         return PartialRestore(combined, refused) if refused else combined
 
     def _topic_plans(
-        self,
-        session: Session,
-        store: BackupStore,
-        points: Sequence[Point],
-        sources: Sequence[TopicSource],
-        warnings: list[str],
+        self, session: Session, store: BackupStore, sources: Sequence[TopicSource], warnings: list[str]
     ) -> tuple[dict[str, Plan], dict[str, LogctlError]]:
         """Return the plans and the refusals, by saved topic. Raises the first refusal if no topic is left to write."""
         location, digest, plans = self.store.locate(session), self._digest(session), {}
@@ -129,8 +119,6 @@ class RestoreRequest(NamedTuple):
                 if planner.saved["service"] and name not in self.topics:
                     warnings.append(service_topic_warning(name, planner.saved["service"]))
                 else:
-                    if source["base"] != self.point:
-                        refuse_accidental_successor(session, store, points, source, self._replace_command(session))
                     plans[name] = planner.plan(location, digest)
             except (Declined, OperationFailed, AccessDenied) as error:
                 if isinstance(error, StoreFault) and not isinstance(error, ObjectDamaged):

@@ -5,25 +5,15 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from itertools import pairwise
-from typing import Final
 
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.snapshot import Resource
-from logctl.admin.consequences.topics import broker_defaults
-from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
-from logctl.common.errors import Declined
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
-from logctl.services.backup.model.points import Point, SavedTopic, extents_of, point_time_ms
+from logctl.services.backup.model.points import Point, SavedTopic, extents_of
 from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
 ReplaceCommand = Callable[[TopicSource], str]
 """Returns the command line that restores a source with --replace."""
-
-_ESTABLISHED_MS: Final = 24 * 3_600_000
 
 
 def record_count(topic: SavedTopic) -> int:
@@ -60,60 +50,6 @@ def preferred_source(
         if not any(is_restored_from(store, target, _topic(store, point, name)) for point in earlier):
             chosen = earlier[0]
     return {**source, "base": chosen["id"]}
-
-
-def refuse_accidental_successor(
-    session: Session, store: BackupStore, points: Sequence[Point], source: TopicSource, command: ReplaceCommand
-) -> None:
-    """Raise Declined if the source's topic seems to have taken the name of a larger topic by accident."""
-    name = source["topic"]
-    known = [point for point in points if point["id"] <= source["base"]]
-    if source["until_ms"] is not None or len(namesakes(known, name)) < 2:
-        return
-    candidates = [known[-1]]
-    with suppress(BackupDamaged):
-        for later, earlier in pairwise(used_namesakes(known, name, store.index)):
-            is_deliberate = _is_deliberate(session, name, _topic(store, later, name))
-            if is_deliberate or not _seems_accidental(store, known, name, later, earlier):
-                break
-            if not any(_is_merged(store, point, earlier, name) for point in candidates):
-                candidates.append(earlier)
-    taken, *lost = candidates
-    if any(_falls_short(_topic(store, taken, name), _topic(store, point, name)) for point in lost):
-        sizes = ", then ".join(_size(store, point, name) for point in candidates)
-        sources = [source, *(whole_topic(point["id"], name) for point in lost)]
-        raise Declined(
-            f"topic {name} was deleted and created again, perhaps by a client: the store has {len(candidates)} topics "
-            f"of that name, from the newest to the oldest with {sizes}",
-            "for a single topic, run only its command; for all records, run the commands in this order: "
-            + ", then ".join(f"`{command(each)}`" for each in sources),
-        )
-
-
-def _seems_accidental(store: BackupStore, points: Sequence[Point], name: str, later: Point, earlier: Point) -> bool:
-    """Return whether the later topic does not come from a restore, and is recent or was never in a `backup create`."""
-    successor, lost = _topic(store, later, name), _topic(store, earlier, name)
-    is_regular = any(point["topics"].get(name) == successor["id"] and not point["deletion"] for point in points)
-    is_recent = point_time_ms(later["id"]) - point_time_ms(earlier["id"]) < _ESTABLISHED_MS
-    return (is_recent or not is_regular) and "replacement" not in later and not is_restored_from(store, successor, lost)
-
-
-def _is_deliberate(session: Session, name: str, topic: SavedTopic) -> bool:
-    """Return whether the topic differs from an automatically created topic, or the journal has its creation."""
-    default_count = int(broker_defaults(session, ["num.partitions"]).get("num.partitions") or 1)
-    if topic["configs"] or len(topic["partitions"]) != default_count:
-        return True
-    return any(
-        (record.verified.get(Resource("topic", name)) or {}).get("id") == topic["id"]
-        for record in read_history(Journal()).records
-        if any(step["action"] == "topic.create" for step in record.document["steps"])
-    )
-
-
-def _falls_short(successor: SavedTopic, lost: SavedTopic) -> bool:
-    """Return whether the successor has fewer records than the lost topic, and lacks its settings or partitions."""
-    differs = bool(lost["configs"]) or len(lost["partitions"]) != len(successor["partitions"])
-    return differs and record_count(successor) < record_count(lost)
 
 
 def undo_source(
