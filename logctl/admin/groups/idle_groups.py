@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import group_activity
-from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
 from logctl.admin.plugins import group_prefixes
 from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import IDLE_STATES
@@ -34,7 +33,6 @@ def idle_groups(session: Session, groups: Sequence[GroupOverview], idle_s: float
     """Return the groups without a member or a commit in the last `idle_s`, and an error for each group of which that is
     unknown. The search has a timeout of its own."""
     prefixes = group_prefixes()
-    groups = [group for group in groups if group.name != PLAYBOOK_LOCK_GROUP]
     memberless = [group for group in groups if group.state.lower() in (*IDLE_STATES, "")]
     empty = {group.name: group for group in memberless if not group.name.startswith(prefixes)}
     deadline = Deadline(session.timeout_s, whole=session.deadline)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP, FoundGroups, GroupSelection
+from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag.alerts import Alerts, worst_first
 from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.groups.lag.measure import GroupLag
@@ -64,8 +64,6 @@ def lag_poller(
         elif session.on_terminal and span_s is None and not lags.failures:
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
         judged = list(map(monitor.judge, lags.groups))
-        if summary and not selection.names:
-            judged = [group for group in judged if group.found.group.name != PLAYBOOK_LOCK_GROUP]
         if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(judged):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
         shown = idle_groups(judged) if shows_expiry else ()
