@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from itertools import takewhile
 from typing import Final, NamedTuple
@@ -27,6 +27,7 @@ _ONLY_IN_OPENSSH: Final = (
     "SetEnv",
 )  # fmt: skip
 _MAX_INCLUDE_DEPTH: Final = 16
+_NO_HOST: Final = "Host !*"
 
 
 class SshDestination(NamedTuple):
@@ -81,7 +82,8 @@ def ssh_host(destination: SshDestination) -> SshHost:
     if isinstance(found, SshHost):
         return found
     try:
-        return _host(destination, _PlainConfig(path, destination).settings())
+        config = _PlainConfig(path, destination)
+        return _host(destination, config.settings(), config.skipped)
     except (OSError, ValueError) as error:
         raise UsageError(
             f"{_FILE} cannot be applied to host {destination.name}: {error}; {found}",
@@ -142,11 +144,13 @@ def _resolved(command: tuple[str, ...], destination: SshDestination, stamp: tupl
 
 class _PlainConfig:
     """The configuration as paramiko reads it. `Include` and `Match exec` are resolved here, because paramiko ignores
-    the former and gives logctl's stdin to the latter."""
+    the former and gives logctl's stdin to the latter. `skipped` names the criteria that only OpenSSH can decide, such
+    as `Match tagged`; their sections do not apply."""
 
     def __init__(self, path: str, destination: SshDestination) -> None:
-        """Read the file. Raises OSError, and ValueError also for a line that paramiko would misread."""
+        """Read the file. Raises OSError and ValueError."""
         self._destination = destination
+        self.skipped: set[str] = set()
         self._folder = os.path.dirname(path)
         given = {"User": destination.user, "Port": destination.port}
         self._lines = [f"{name} {value}" for name, value in given.items() if value]
@@ -195,13 +199,17 @@ class _PlainConfig:
             criterion = word.removeprefix("!")
             if criterion in ("canonical", "final"):
                 line += f" {word}"
-            elif criterion in ("host", "originalhost", "user", "localuser") and (patterns := next(words, "")):
-                line += f" {word} {shlex.quote(patterns)}"
-            elif criterion == "exec" and (command := next(words, "")):
-                if not self._applies(line) or self._succeeds(command) == word.startswith("!"):
-                    return "Host !*"
-            elif word != "all":
-                raise ValueError(f"only OpenSSH can follow the line `Match {criteria}`")
+            elif word == "all":
+                continue
+            elif criterion not in ("host", "originalhost", "user", "localuser", "exec"):
+                self.skipped.add(f"Match {criterion}")
+                return _NO_HOST
+            elif not (argument := next(words, "")):
+                raise ValueError(f"the line `Match {criteria}` lacks a value after `{word}`")
+            elif criterion != "exec":
+                line += f" {word} {shlex.quote(argument)}"
+            elif not self._applies(line) or self._succeeds(argument) == word.startswith("!"):
+                return _NO_HOST
         return line
 
     def _succeeds(self, command: str) -> bool:
@@ -236,7 +244,7 @@ def _tokens(destination: SshDestination, values: Mapping[str, str]) -> dict[str,
     }
 
 
-def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
+def _host(destination: SshDestination, settings: SshSettings, skipped: Iterable[str] = ()) -> SshHost:
     """Interpret the settings. `ssh -G` leaves the tokens of keys and proxies unexpanded."""
     from logctl.common.system.ssh_support import proxy_word
 
@@ -266,7 +274,7 @@ def _host(destination: SshDestination, settings: SshSettings) -> SshHost:
         _expanded(command, {token: proxy_word(value) for token, value in tokens.items()}),
         under_home(values.get("controlpath", "")),
         alias,
-        tuple(ignored),
+        (*ignored, *sorted(skipped)),
     )
     forks = values.get("forkafterauthentication") == "yes"
     identities = tuple(map(path, settings.get("identityfile", ())))

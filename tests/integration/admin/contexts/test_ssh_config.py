@@ -53,8 +53,16 @@ def test_without_ssh_includes_and_conditions_apply(config_without_ssh, text, por
     assert ssh_host(SshDestination("a")).port == port
 
 
-@pytest.mark.parametrize("line", ["Match tagged a", "Match exec"])
-def test_without_ssh_a_line_is_refused_rather_than_misread(config_without_ssh, line):
-    config_without_ssh.write_text(f"{line}\n  Port 7\n")
-    with pytest.raises(UsageError, match="only OpenSSH"):
+@pytest.mark.parametrize(
+    ("criteria", "ignored"), [("tagged a", "Match tagged"), ("host a !localnetwork 10.0.0.0/8", "Match localnetwork")]
+)
+def test_without_ssh_a_section_with_a_newer_criterion_is_skipped_and_named(config_without_ssh, criteria, ignored):
+    config_without_ssh.write_text(f"Match {criteria}\nPort 6\nInclude a*\nHost a\nPort 9")
+    host = ssh_host(SshDestination("a"))
+    assert (host.port, host.options.ignored) == (9, (ignored,))
+
+
+def test_without_ssh_a_criterion_without_a_value_is_refused(config_without_ssh):
+    config_without_ssh.write_text("Match exec\nPort 7")
+    with pytest.raises(UsageError, match="lacks a value"):
         ssh_host(SshDestination("a"))
