@@ -10,7 +10,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.clients.listing import CLIENTS, ListedClient
-from logctl.admin.health.causes.listing import HEALTH, folded, health_item
+from logctl.admin.health.causes.listing import HEALTH, Health, cause_summary, folded, health_item, repeats_finding
 from logctl.admin.health.causes.model import SERVICE_KINDS, Cause
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.nodes.cluster_listing import (
@@ -156,6 +156,21 @@ def _causes_of_brokers(item: Mapping[str, Any]) -> list[Cause]:
     return [cause for cause in item["causes"] if cause["kind"] not in SERVICE_KINDS]
 
 
+class KnownCauseFacts(Cause):
+    summary: Annotated[str, "the title and the detail in one line"]
+    repeats_finding: Annotated[bool, "whether a finding of the fact `health` says the same"]
+
+
+def _known_causes(item: Health) -> list[KnownCauseFacts]:
+    from logctl.admin.health.checks import CHECKS
+
+    findings = [finding for finding in item["findings"] if finding["check"] in CHECKS]
+    return [
+        {**cause, "summary": cause_summary(cause), "repeats_finding": repeats_finding(cause, findings)}
+        for cause in _causes_of_brokers(item)
+    ]
+
+
 @read(
     HEALTH,
     example="--wait --timeout 2m",
@@ -163,7 +178,7 @@ def _causes_of_brokers(item: Mapping[str, Any]) -> list[Cause]:
     fact=[
         SnapshotFact("health", HealthFacts, None, _health_facts),
         ItemFact("causes", Cause, _causes_of_brokers),
-        ItemFact("known_causes", Cause, _causes_of_brokers, may_be_partial=True),
+        ItemFact("known_causes", KnownCauseFacts, _known_causes, may_be_partial=True),
     ],
 )
 def health(

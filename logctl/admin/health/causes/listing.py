@@ -104,6 +104,21 @@ def health_item(report: HealthReport, names: list[str], causes: Sequence[Cause] 
     }
 
 
+def cause_summary(cause: Cause) -> str:
+    """Return the title and the detail in one line, or only the detail if its first clause repeats the title."""
+    title, detail = cause["title"], cause["detail"]
+    if not detail:
+        return title
+    return detail if title.endswith(detail.partition(",")[0]) else f"{title}; {detail}"
+
+
+def repeats_finding(cause: Cause, findings: Sequence[FoundFault]) -> bool:
+    """Return whether the cause only quotes one of the findings, or rewords the finding of a leftover throttle."""
+    if cause["kind"] == "throttle-left":
+        return bool(cause["effects"])  # a leftover quota is of this kind too, but has no finding
+    return any(cause["detail"].endswith(finding["sentence"]) for finding in findings)
+
+
 def folded(view: View, findings: Sequence[HealthFinding]) -> View:
     """Return the view whose plain table has only the information that no cause lists as an effect, and no check
     that was not permitted. Checks that the cluster does not offer are one note. `findings`: those from which the view's

@@ -12,5 +12,5 @@ def test_sizes_and_reassignments_that_are_not_reported_are_null():
         open_session(ClusterTarget(cluster.bootstrap), 30) as session,
     ):
         facts = observed(session, ["topics", "cluster"])
-    assert [topic["size_bytes"] for topic in facts["topics"]] == [None]
+    assert [(topic["size_bytes"], topic["large"]) for topic in facts["topics"]] == [(None, False)]
     assert facts["cluster"]["moving"] is None
