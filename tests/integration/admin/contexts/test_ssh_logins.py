@@ -160,7 +160,7 @@ def test_ssh_disconnects_through_the_master_of_a_jump_host(configure, server):
     with running_master(configure, server, "outer", server.key, f"{JUMP}\n{KEY}"):
         before = disconnections()
         for _ in range(5):
-            log_in()
+            assert_carries(log_in())  # while sshd still sends its greetings, it would log a broken pipe instead
             close_tunnels()
         wait_until(lambda: disconnections() >= before + 5, "the end of each login", 10)
 
