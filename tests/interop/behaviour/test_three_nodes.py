@@ -104,6 +104,9 @@ def test_reads_are_answered_while_a_node_is_silent(
         logctl("config", "list", "--topic", topic, *patience)
         logctl("cluster", "quorum", *patience)
     logctl("cluster", "health", "--wait", "--timeout", "30s")
+    with cluster.killed(node):  # ends the session, which could otherwise expire just after the waking, in the next test
+        wait_until(lambda: column(logctl, topic, "partition", "--under-replicated") == [0, 1, 2], "the fencing")
+    logctl("cluster", "health", "--wait", "--timeout", "30s")
 
 
 def test_two_of_three_go_on_and_the_third_leads_again_when_it_is_elected(
