@@ -120,7 +120,7 @@ LISTED = Listing(
         Column("STATE", _state_text, value=lambda plan: plan["state"]),
         Column("BY", author_text, spare=DETAIL),
         Column("WHERE", lambda plan: plan["context"] or plan["bootstrap"], spare=USEFUL),
-        Column("WHAT", description_of, prose=True, field="description"),
+        Column("WHAT", description_of, prose=True, value=lambda plan: plan["title"]),
         plain("COMMAND", "command", wide=True, prose=True),
         plain("CLUSTER", "cluster_id", wide=True),
         plain("UNDOES", "undoes", wide=True),

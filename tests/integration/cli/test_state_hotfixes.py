@@ -141,6 +141,7 @@ def test_the_undo_of_a_run_is_a_hotfix(bob, job):
     run = newest(bob)
     assert "retention.ms" in run["description"]
     assert run["title"] == "make the cluster match the resources declared in the state files of owner shop"
+    assert f"{run['name']},{run['title']}" in bob("audit", "list", "-o", "csv", "--columns", "id,what").out
     bob("audit", "undo", run["name"], "-y")
     state(job, "undone", "3d", code=5)
 
