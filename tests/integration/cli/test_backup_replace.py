@@ -79,6 +79,7 @@ def test_accidental_successors_are_restored_with_commands_that_add_the_earlier_t
     site.run(f"topic delete {site.topic} -y")
     result = site.run(f"backup restore --topic {site.topic}")
     assert site.values(site.topic) == "z"
+    assert result.count("after the previous command") == 1
     for command in re.findall(r"`logctl ([^`]*)`", result):
         site.run(f"{command} -y")
     assert site.values(site.topic) == "abcxyz"

@@ -76,6 +76,7 @@ def namesake_warnings(
     taken = next(point for point in points if point["id"] == (source["base"] or source["following"]))
     last_points = {point["topics"][name]: point for point in points if name in point["topics"]}
     replaced = {point["replacement"]["topic_id"] for point in points if "replacement" in point}
+    order = ""
     for topic_id, point in reversed(last_points.items()):  # the order in which the commands must run
         is_joined = topic_id in replaced and name in point["unfinished"]
         if topic_id in (taken["topics"][name], kept_id) or is_joined or _is_merged(store, taken, point, name):
@@ -88,8 +89,10 @@ def namesake_warnings(
         yield (
             f"topic {name} was deleted and created again: the backup of the {ours} topic ({_size(store, taken, name)}) "
             f"is restored, not that of the {other} topic ({_size(store, point, name)})"
-            + (f"; {advice}" if other == "earlier" else f", which is in point {point['id']}")
+            + (f"; {advice}{order}" if other == "earlier" else f", which is in point {point['id']}")
         )
+        if other == "earlier":
+            order = " after the previous command, to keep the records in order"
 
 
 def _is_merged(store: BackupStore, taken: Point, other: Point, name: str) -> bool:
