@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Final, cast
 
-from logctl.admin.listings.units import UNKNOWN
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard
 from logctl.tui.data.collect import Item
+from logctl.tui.panes.fields import field_lines
 from logctl.tui.panes.layout import pane_table_lines
 from logctl.tui.views import TABS
 
@@ -118,32 +118,12 @@ def _tab(number: int) -> Action:
 
 
 def _details(dashboard: Dashboard, items: Sequence[Item]) -> None:
-
-    def lines(value: Any, indent: str = "") -> list[str]:
-        if isinstance(value, dict):
-            width = max([len(str(name)) for name in value] or [0])
-            found = []
-            for name, one in value.items():
-                if isinstance(one, dict | list) and one and not all(isinstance(each, int | str) for each in one):
-                    found += [f"{indent}{name}", *lines(one, indent + "  ")]
-                else:
-                    found.append(f"{indent}{name!s:{width}}  {_plain(one)}")
-            return found
-        return [line for one in value for line in [*lines(one, indent), ""]]
-
-    def _plain(value: Any) -> str:
-        if isinstance(value, list):
-            return ", ".join(map(str, value)) or UNKNOWN
-        if isinstance(value, dict):
-            return ", ".join(f"{name}={one}" for name, one in value.items()) or UNKNOWN
-        return UNKNOWN if value is None else str(value)
-
     detail = dashboard.view.detail(items[0], _DETAIL_CELLS)
     drawn = [] if detail is None else [*detail.lines, ()]
     for table in detail.tables if detail else ():
         drawn += [*pane_table_lines(table, _DETAIL_CELLS), ()] if table.items else []
     pane = ["".join(text for text, _ in line).rstrip() for line in drawn]
-    dashboard.show(str(items[0]["name"]), [*pane, *lines(dict(dashboard.view.details(items[0])))])
+    dashboard.show(str(items[0]["name"]), [*pane, *field_lines(dashboard.view.details(items[0]))])
 
 
 ACTIONS: Final[Sequence[Action]] = (
