@@ -28,7 +28,7 @@ from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
 from logctl.admin.command_nesting import unnested
 from logctl.admin.expressions.comparisons import check_comparisons
-from logctl.admin.expressions.expressions import Expression, Template, expression, names_in, template
+from logctl.admin.expressions.expressions import Expression, Template, expression, expressions_in, template
 from logctl.admin.expressions.fields import FaultList, PlaybookField, root
 from logctl.admin.expressions.parameters import SECRET, PlaybookParameter, parameter_shape
 from logctl.admin.expressions.reader import VARIABLE, read_parameter, refuse_undefined
@@ -370,7 +370,7 @@ def _argument_value(argument: ChangeArgument, field: PlaybookField, scope: _Scop
         value = {name: _value(entry, with_secrets if argument.hides_entry(name) else scope) for name, entry in entries}
     else:
         value = _value(field, with_secrets if argument.about.takes_secret else scope)
-    if value is not None and not names_in(value):
+    if value is not None and not any(expressions_in(value)):
         try:
             argument.convert(value)
         except UsageError as error:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.expressions.expressions import FaultyExpression, expression
+from logctl.admin.expressions.expressions import FaultyExpression, expression, filled
 from logctl.admin.playbooks.model import values_of
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.variables import PlaybookVariables
@@ -98,3 +98,16 @@ def test_an_empty_list_and_empty_text_may_be_compared_with_numbers():
     assert not PlaybookVariables({"p": []}).truth(expression("1 in p"), None)
     with pytest.raises(FaultyExpression):
         PlaybookVariables({"p": ["1"]}).truth(expression("1 in p"), None)
+
+
+@pytest.mark.parametrize(
+    ("name", "written", "value"),
+    [
+        ("partitions", '"${2 * 3}"', 6),
+        ("config", """{retention.ms: "${to_ms('1s')}"}""", {"retention.ms": 1000}),
+        ("config", '''"${{'retention.ms': '30d'}}"''', {"retention.ms": "30d"}),
+    ],
+)
+def test_an_argument_takes_an_expression_without_variables(name, written, value):
+    [step] = playbook(step=f"change: topic create, with: {{topic: a, {name}: {written}}}").steps
+    assert filled(step.kind.arguments[name], {}) == value
