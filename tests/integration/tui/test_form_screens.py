@@ -146,7 +146,7 @@ def test_the_shown_command_has_the_plan_of_the_form(node, run, name, given):
     assert pasted.json["steps"] == steps != []
 
 
-def test_the_forms_of_every_view_show_names_as_text(node, run):
+def test_the_details_and_forms_of_every_view_show_names_as_text(node, run):
     Committed(node.address, ESCAPES).put("orders", {0: 0})
     run("acl", "grant", "--principal", f"User:A{ESCAPES}", "--operation", "read", "--group", ESCAPES, "-y")
     run("quota", "set", "request_percentage=50", "--client", ESCAPES, "-y")
@@ -159,6 +159,13 @@ def test_the_forms_of_every_view_show_names_as_text(node, run):
             dash.wait_until(lambda view=view: dash.app.view.name == view and dash.app.view.items(), f"rows of {view}")
             rows = dash.app.view.items()
             row = next((row for row in rows if "TITLE" in str(row)), rows[0])
+            if view == "topics":
+                dash.wait_for("(no members)")  # the readers arrive after the rows
+            dash.wait_until(lambda: dash.app.current_row, "a selected row")
+            dash.press("d")
+            assert_inert(dash.wait_for("c copy"))
+            dash.burst("escape")
+            dash.wait_until(lambda: len(dash.app.screen_stack) == 1, "the details to close")
             for action in view_class(view).actions:
                 if action.changes and action.takes and action.changes != ("record", "produce"):
                     dash.app.call_later(action.run, dash.app, [row])
