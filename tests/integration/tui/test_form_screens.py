@@ -159,9 +159,10 @@ def test_the_details_and_forms_of_every_view_show_names_as_text(node, run):
             dash.wait_until(lambda view=view: dash.app.view.name == view and dash.app.view.items(), f"rows of {view}")
             rows = dash.app.view.items()
             row = next((row for row in rows if "TITLE" in str(row)), rows[0])
-            if view == "topics":
-                dash.wait_for("(no members)")  # the readers arrive after the rows
             dash.wait_until(lambda: dash.app.current_row, "a selected row")
+            if view == "topics":
+                dash.app.call_later(dash.app.table.go_to_name, "orders")
+                dash.wait_for("(no members)")  # the readers arrive after the rows
             dash.press("d")
             assert_inert(dash.wait_for("c copy"))
             dash.burst("escape")
