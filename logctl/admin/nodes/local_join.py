@@ -81,6 +81,8 @@ def join_cluster(session: Session, request: JoinRequest, reporter: Reporter, car
     with lifecycle.parent_pipe(request.detach) as pipe:
         if start.node.is_running:
             reporter.note(f"node {start.node_id} is already running (process {start.node.pid})")
+            if request.given or request.listeners:
+                reporter.warn(f"the settings are saved, but node {start.node_id} uses new values only after a restart")
         else:
             prepare([start], welcome.cluster_id)
             lifecycle.bring_up([start], log_format or "text", session.timeout_s, pipe, reporter)

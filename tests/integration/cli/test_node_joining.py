@@ -164,6 +164,7 @@ def test_a_directory_of_its_own_gets_settings_that_it_can_be_started_with(
     difference = "default.replication.factor differs between brokers: 3 on brokers 1, 2, 3; 2 on broker 4"
     wait_until(lambda: differences() == [difference], "health names the only difference")
     assert "node 4 is already running" in own("four").err
+    assert "only after a restart" in own("four", "-c", "num.partitions=2").err
     assert f"{tmp_path}/four belongs to node 4, not to node 9" in own("four", "--node-id", "9", code=5).err
     assert "configures the node without the controller role" in own("four", "--voter", code=2).err
     elsewhere = logctl_in(folder, "node", "decommission", "4", "-y", code=5)
