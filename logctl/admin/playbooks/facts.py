@@ -159,7 +159,7 @@ def _from_snapshot(session: Session, facts: list[SnapshotFact], projection: Proj
     parts = {part for fact in facts for part in (parts_of(CHECKS) if fact.parts is None else fact.parts)}
     view = look(session.cluster, session.deadline, parts)
     if projection:
-        view = view._replace(topics=projection.topics(view.topics))
+        view = view._replace(topics=projection.topics(view.topics, view.brokers))
     return {fact.name: fact.of_snapshot(view) for fact in facts}
 
 

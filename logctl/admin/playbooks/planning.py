@@ -65,6 +65,7 @@ REMOTE: Final = "remote"
 ASKED: Final = "approval"
 TOLD: Final = "report"
 OVER: Final = "done"
+_PLACING_VERBS: Final = ("set-rf", "drain", "undrain", "decommission", "fill", "demote")
 
 
 class PlannedStep(NamedTuple):
@@ -337,6 +338,8 @@ class PlaybookPlanner:
         operation = written_operation(*command)
         operation.check()
         behind = self._unforeseen
+        if _reads_placement(command, self.projection.grown_topics):
+            behind = behind or self._projected  # the brokers of the new partitions are only assumed
         try:
             plan = self._left_of(key) or self.plan(operation, validates=True)
         except LogctlError as error:
@@ -399,6 +402,17 @@ class PlaybookPlanner:
             with suppress(OperationFailed):  # the step's `when` may rule out the values that fail
                 return step.kind._replace(arguments=variables.arguments(step.kind, self._session))
         return None
+
+
+def _reads_placement(command: ChangeStep, topics: set[str]) -> bool:
+    """Return whether the plan of a change can depend on which brokers hold the partitions of these topics."""
+    noun, verb, arguments = command
+    sets_factor = (noun, verb) == ("topic", "alter") and arguments.get("replication_factor")
+    if not (sets_factor or noun in ("partition", "reassign") or verb in _PLACING_VERBS):
+        return False
+    named = arguments.get("topic") or (noun != "topic" and arguments.get("partitions")) or [*topics]
+    names = named if isinstance(named, list | tuple) else [named]
+    return any(str(name).partition(":")[0] in topics for name in names)
 
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:

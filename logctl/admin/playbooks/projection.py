@@ -2,12 +2,12 @@
 
 A playbook is planned as a whole without touching anything. Each step is planned against a snapshot of the cluster in
 which the `after` of every earlier change stands in place of what is there now. A change tells only what it decides: the
-brokers of a topic that a step will create are not known yet, and its partitions have no leader until then.
+cluster chooses the brokers of new partitions, so the projection assumes a round-robin placement for them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.operation import Change, Plan
@@ -23,6 +23,8 @@ class Projection:
 
     def __init__(self) -> None:
         self._after: dict[Resource, State] = {}
+        self.grown_topics: set[str] = set()
+        """The topics that will be created or get more partitions."""
 
     def __bool__(self) -> bool:
         return bool(self._after)
@@ -32,6 +34,8 @@ class Projection:
         for change in plan.changes:
             self._after[change.resource] = self._merged(change)
         for step in plan.steps:
+            if step.action in ("topic.create", "topic.add_partitions"):
+                self.grown_topics.add(step.arguments["name"])
             if step.action == "tier.configure":  # its change has the effect of the topic's settings, not the settings
                 topic = Resource("topic", step.arguments["name"])
                 self._after[topic] = self._merged(Change(topic, {}, {"configs": dict(step.arguments["changes"])}))
@@ -57,27 +61,32 @@ class Projection:
         """The snapshot with these changes in it, as far as `wants` asks for them."""
         if not self._after:
             return snapshot
-        topics = self.topics(snapshot.topics, wants.topics)
+        topics = self.topics(snapshot.topics, snapshot.brokers, wants.topics)
         states = {one: _state(seen, one, self._after) for one, seen in snapshot.states.items()}
-        gone = {int(one.name) for one, after in self._after.items() if one.kind == "broker" and after is None}
         return snapshot._replace(
             topics=topics,
             names=tuple(dict.fromkeys((*snapshot.names, *topics))) if snapshot.names else (),
-            brokers={node: broker for node, broker in snapshot.brokers.items() if node not in gone},
+            brokers={node: snapshot.brokers[node] for node in self._remaining(snapshot.brokers)},
             settings={entity: self.settings(entity, seen) for entity, seen in snapshot.settings.items()},
             states=states,
         )
 
-    def topics(self, seen: Mapping[str, Topic], only: Iterable[str] | None = None) -> dict[str, Topic]:
+    def _remaining(self, brokers: Iterable[int]) -> list[int]:
+        gone = {int(one.name) for one, after in self._after.items() if one.kind == "broker" and after is None}
+        return [broker for broker in brokers if broker not in gone]
+
+    def topics(
+        self, seen: Mapping[str, Topic], brokers: Iterable[int], only: Iterable[str] | None = None
+    ) -> dict[str, Topic]:
         """The topics as they will be. `only`: no others than these are asked for."""
-        found = dict(seen)
+        found, remaining = dict(seen), sorted(self._remaining(brokers))
         wanted = None if only is None else set(only)
         for resource, after in self._after.items():
             if resource.kind == "topic" and (wanted is None or resource.name in wanted):
                 if after is None:
                     found.pop(resource.name, None)
                 else:
-                    found[resource.name] = _changed(resource.name, found.get(resource.name), after)
+                    found[resource.name] = _changed(resource.name, found.get(resource.name), after, remaining)
         for resource, after in self._after.items():
             if resource.kind in ("replicas", "partition") and after is not None:
                 name, number = parse_place(resource.name)
@@ -107,17 +116,18 @@ def _state(seen: State, resource: Resource, after: Mapping[Resource, State]) -> 
     return wanted if wanted is None or seen is None else joined(seen, wanted)
 
 
-def _changed(name: str, topic: Topic | None, after: Mapping[str, Any]) -> Topic:
-    """The topic with the counts and settings of `after`; partitions that will be new have no leader yet."""
+def _changed(name: str, topic: Topic | None, after: Mapping[str, Any], brokers: Sequence[int]) -> Topic:
+    """The topic with the counts and settings of `after`; new partitions without an assignment go to `brokers`."""
     if topic is None:
         topic = Topic(name, _NO_ID, False, (), {})
     placed = after.get("assignment", {})
-    factor = after.get("replication_factor") or topic.replication_factor
+    factor = after.get("replication_factor") or topic.replication_factor or 1
     count = max(after.get("partitions") or 1, len(topic.partitions))
-    new = [
-        Partition(number, None, 0, tuple(placed.get(str(number), ())) or (-1,) * factor, (), ())
-        for number in range(len(topic.partitions), count)
-    ]
+    new = []
+    for number in range(len(topic.partitions), count):
+        assumed = [brokers[(number + index) % len(brokers)] for index in range(min(factor, len(brokers)))]
+        replicas = tuple(placed.get(str(number)) or assumed)
+        new.append(Partition(number, replicas[0] if replicas else None, 0, replicas, replicas, ()))
     configs = {**(topic.configs or {}), **after.get("configs", {})}
     kept = {key: value for key, value in configs.items() if value is not None}
     return topic._replace(partitions=(*topic.partitions, *new), configs=kept)
