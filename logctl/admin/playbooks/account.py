@@ -23,7 +23,7 @@ from logctl.admin.playbooks.events import (
     PlaybookWarns,
 )
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
-from logctl.admin.playbooks.planning import CHANGES, REMOTE, TOLD, PlaybookPlan
+from logctl.admin.playbooks.planning import CHANGES, REMOTE, SKIPPED, TOLD, PlaybookPlan
 from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, PlaybookRecord
 from logctl.admin.remote.events import RemoteOutput
 from logctl.common.errors import LogctlError
@@ -55,7 +55,7 @@ def plan_text(
     for step in steps if is_full else steps[:_SHOWN]:
         what = with_units("; ".join(step.sentences))
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
-        text += neutral(f"  {step.key}  {step.title}: {state}{what}") + "\n"
+        text += neutral(f"  {step.key}  {step.title}: {SKIPPED if step.was_skipped else state}{what}") + "\n"
     if verbose:
         text += history_text(whole.changes, draw)
     elif len(steps) > _SHOWN and not is_full:

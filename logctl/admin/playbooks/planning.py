@@ -70,7 +70,8 @@ _PLACING_VERBS: Final = ("set-rf", "drain", "undrain", "decommission", "fill", "
 
 class PlannedStep(NamedTuple):
     """One step of the preview. `state`: one of the constants above. `sentences`: what it would do, or why not.
-    `command`: the step's change with its arguments evaluated, where these are known."""
+    `command`: the step's change with its arguments evaluated, where these are known. `was_skipped`: the run that is
+    continued has skipped the step, whose state is OVER."""
 
     key: str
     title: str
@@ -79,6 +80,7 @@ class PlannedStep(NamedTuple):
     plan: Plan | None = None
     risk: Risk = Risk.SAFE
     command: ChangeStep | None = None
+    was_skipped: bool = False
 
 
 class PlaybookPlan(NamedTuple):
@@ -194,7 +196,7 @@ class PlaybookPlanner:
             key = f"{prefix}{number}"
             if self._record is not None and self._record.is_over(key):
                 done = self._record.steps[key]
-                yield PlannedStep(key, done.title, OVER)
+                yield PlannedStep(key, done.title, OVER, was_skipped=done.state == SKIPPED)
                 if step.register:
                     variables.values[step.register] = done.value
                 continue

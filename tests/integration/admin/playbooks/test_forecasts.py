@@ -117,10 +117,13 @@ def test_a_step_that_has_started_is_resumed_although_its_condition_is_false_by_t
 ) -> None:
     create = f"{sys.executable} -m logctl topic create {name} --if-not-exists"
     path = shell.write(f"""
+  - {{name: unneeded, check: 1 > 2, when: 1 > 2}}
   - run: [sh, -c, "{create}; cat {shell.home}/go"]
     hosts: localhost
     when: "!topics.exists(t, t.name == '{name}')"
 """)
     shell("playbook", "run", path, "-y", code=1)
+    preview = shell("playbook", "resume", "last", "--dry-run")
+    assert "1  unneeded: skipped\n" in preview.out + preview.err
     (shell.home / "go").write_text("finished\n")
     assert "localhost: finished" in shell("playbook", "resume", "last", "-y").out
