@@ -3,12 +3,12 @@
 import html
 import re
 from pathlib import Path
-from unittest.mock import patch
 
 from support.dashboard import Dashboard
 from support.replayed import running
 from support.waiting import wait_until
 
+from logctl.admin.changes.journal import written_by
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.sandbox.demo.cluster import demo_cluster
 from logctl.tui.app import DashboardApp
@@ -37,6 +37,7 @@ def _aligned(element: re.Match[str]) -> str:
 def _save(dash: Dashboard, name: str, complete: str) -> None:
     dash.wait_for(complete)
     picture = _FONT.sub("", dash.picture()).replace("<svg ", '<svg xml:space="preserve" ', 1)
+    picture = picture.replace(written_by()["by"], "ops@demo")
     (PICTURES / f"{name}.svg").write_text(_TEXT.sub(_aligned, picture), encoding="utf-8")
 
 
@@ -52,7 +53,7 @@ def _save_past_incident(dash: Dashboard) -> None:
 
 
 def main() -> None:
-    with patch("logctl.admin.changes.journal._who", return_value="ops@demo"), demo_cluster() as demo:
+    with demo_cluster() as demo:
         demo.add_features()
         demo.wait_for_features()
         target = ClusterTarget(demo.addresses)
@@ -70,7 +71,7 @@ def main() -> None:
             dash.press("g", "j", "enter")
             _save(dash, "record", "headers  ")
             dash.press("3")
-            dash.wait_for("lag began to grow")
+            dash.wait_for("stalled: with unread records")
             dash.press("R")
             _save(dash, "reset", "records again")
 
