@@ -10,8 +10,8 @@ import typer
 from logctl.admin.catalogue import audit as catalogue
 from logctl.admin.changes.consequence import consequences_cell
 from logctl.admin.changes.listing import (
+    LAST_COLUMNS,
     LISTED,
-    TEAM_COLUMNS,
     UNNAMED,
     OfJournal,
     ShownPlan,
@@ -126,7 +126,7 @@ SHOWN = Listing(
             ),
             Column("REMAINING", lambda plan: consequences_cell(plan["remaining"])),
             Column("OVERRIDES", overrides_cell),
-            *TEAM_COLUMNS,
+            *LAST_COLUMNS,
         ),
     ),
     OfJournal,

@@ -107,9 +107,10 @@ def overrides_cell(plan: Mapping[str, Any]) -> str | None:
     return "; ".join(texts) or None
 
 
-TEAM_COLUMNS: Final = (
+LAST_COLUMNS: Final = (
     Column("FOREIGN", lambda plan: plain_cell(plan.get("foreign", False)), wide=True),
     Column("RUNNING-BY", lambda plan: plan.get("running_by"), wide=True),
+    Column("DESCRIPTION", description_of, wide=True, prose=True),
 )
 LISTED = Listing(
     "plans",
@@ -127,7 +128,7 @@ LISTED = Listing(
         plain("UNDONE-BY", "undone_by", wide=True),
         plain("BOOTSTRAP", "bootstrap", wide=True),
         Column("OVERRIDES", overrides_cell, wide=True, prose=True),
-        *TEAM_COLUMNS,
+        *LAST_COLUMNS,
     ),
     also=OfJournal,
 )
