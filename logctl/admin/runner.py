@@ -37,7 +37,7 @@ from logctl.admin.changes.operation import (
 )
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import ResourceKind, resource_kind
-from logctl.admin.changes.snapshot import Resource, observe
+from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
@@ -251,7 +251,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
     run = ChangeRun(session, with_saved_deletions(plan, session), origin)
-    return _throttled_undo(_rechecked(run), operation) if origin.undoes else _with_reverts(run)
+    return _with_reverts(_rechecked(_throttled_undo(run, operation) if origin.undoes else run, (wants, snapshot)))
 
 
 def _with_reverts(run: ChangeRun) -> ChangeRun:
@@ -331,12 +331,23 @@ def _step_kinds(plan: Plan) -> list[ResourceKind]:
     return [resource_kind(name) for name in dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)]
 
 
-def _rechecked(run: ChangeRun) -> ChangeRun:
-    """Check steps that were planned earlier against the present cluster, and return the run."""
-    for kind in _step_kinds(run.plan):
-        if kind.check_stored_steps:
-            kind.check_stored_steps(run.plan.steps, run.session, run.origin.undoes)
+def _rechecked(run: ChangeRun, seen: tuple[SnapshotRequest, Snapshot] | None = None) -> ChangeRun:
+    """Check the due steps against the present cluster, and return the run."""
+    is_whole = run.plan is run.whole_plan
+    run.plan = checked_steps(
+        run.plan, run.session, lambda wants: seen[1] if seen and seen[0].covers(wants) else observe(run.session, wants)
+    )
+    if is_whole:
+        run.whole_plan = run.plan
     return run
+
+
+def checked_steps(plan: Plan, session: Session, read: Observe) -> Plan:
+    """Return the plan with the warnings of its gates. Raises the refusal of a closed gate."""
+    for kind in _step_kinds(plan):
+        if kind.check_steps:
+            plan = kind.check_steps(plan, session, read)
+    return plan
 
 
 def resume_plan(

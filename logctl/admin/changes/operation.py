@@ -116,6 +116,8 @@ class Plan(NamedTuple):
     unprompted_refusal: LogctlError | None = None
     declared: Mapping[Resource, Mapping[str, object] | None] = MappingProxyType({})
     adoptions: tuple[Adoption, ...] = ()
+    undoes: str | None = None
+    """The id of the journalled plan that this plan takes back; not stored."""
 
     @property
     def is_of_state_files(self) -> bool:

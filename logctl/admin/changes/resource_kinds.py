@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Change, Plan, Step
     from logctl.admin.changes.preview import PreviewLine
     from logctl.admin.changes.preview_tables import PreviewTable
-    from logctl.admin.changes.snapshot import Observer, Snapshot
+    from logctl.admin.changes.snapshot import Observe, Observer, Snapshot
     from logctl.admin.contexts.session import Session
 
 Assessor = Callable[["Plan", "Session"], Iterable["Consequence"]]
@@ -63,8 +63,8 @@ class ResourceKind(NamedTuple):
     field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
     check_undo: Callable[[Sequence[Change], Snapshot], None] | None = None
     """Refuses the undo of changes of this kind, with better advice than the general check."""
-    check_stored_steps: Callable[[Sequence[Step], Session, str | None], None] | None = None
-    """Refuses steps from a file or the journal that no longer fit. For an undo, it gets the id of the undone plan."""
+    check_steps: Callable[[Plan, Session, Observe], Plan] | None = None
+    """Refuses the due steps of any plan at a closed gate, or returns the plan with warnings."""
     preview_lines: Callable[[Step], Iterable[PreviewLine]] | None = None
     """Returns the lines that a preview shows below a step of this kind."""
     ruled_steps: Callable[[Step, Session], Iterable[Step]] | None = None

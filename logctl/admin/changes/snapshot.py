@@ -6,7 +6,7 @@ Topics and settings are looked at here. Everything else that can be changed has 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from operator import attrgetter, is_
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -134,16 +134,34 @@ class Topic(NamedTuple):
         }
 
 
+class HiddenTopics(NamedTuple):
+    """The topics that the user may not describe, each with the running brokers that hold its replicas. Unless
+    `is_complete`, there may be more: the user sees only some topics, and a broker has not listed its replicas."""
+
+    brokers: Mapping[str, Collection[int]] = MappingProxyType({})
+    is_complete: bool = True
+
+    def on(self, broker: int) -> list[str]:
+        """Return the hidden topics with a replica on the broker."""
+        return [name for name, brokers in self.brokers.items() if broker in brokers]
+
+
 class SnapshotRequest(NamedTuple):
     """What to look at: topics by name (None: all of them), with or without their settings. `near`: when one of the
     named does not exist, get the names that do, so that a refusal can suggest one. `settings`: whose settings to
-    look at, besides those of topics. `resources`: resources of every other kind."""
+    look at, besides those of topics. `resources`: resources of every other kind. `hidden`: also find the topics that
+    the user may not describe."""
 
     topics: tuple[str, ...] | None = ()
     configs: bool = False
     near: bool = False
     settings: tuple[Entity, ...] = ()
     resources: tuple[Resource, ...] = ()
+    hidden: bool = False
+
+    def covers(self, other: SnapshotRequest) -> bool:
+        """Return whether a snapshot for this request also answers the other request."""
+        return merged([self, other]) == merged([self])
 
     @property
     def needs_no_broker(self) -> bool:
@@ -168,6 +186,7 @@ def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
         any(request.near for request in wants),
         tuple(dict.fromkeys(entity for request in wants for entity in request.settings)),
         tuple(dict.fromkeys(look for request in wants for look in request.resources)),
+        any(request.hidden for request in wants),
     )
 
 
@@ -193,6 +212,7 @@ class Snapshot(NamedTuple):
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     is_logctl: bool = False
     offers_reassignment: bool = True
+    hidden: HiddenTopics = HiddenTopics()
 
     @property
     def complete(self) -> bool:
@@ -207,6 +227,10 @@ class Snapshot(NamedTuple):
         """Raise the first error, unless the snapshot is complete."""
         for failure in self.failures.values():
             raise failure
+
+
+Observe = Callable[[SnapshotRequest], Snapshot]
+"""Reads the cluster as it will be when a plan begins. The snapshot may hold more than was requested."""
 
 
 def observe(session: Session, wants: SnapshotRequest) -> Snapshot:
@@ -289,6 +313,10 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
     types.update({config.name: config.type for configs in settings.values() for config in configs})
     seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, types=types)
     seen = seen._replace(offers_reassignment=not description_of(cluster, deadline).fact(Trait.REASSIGNMENT).obstacle)
+    if wants.hidden:
+        from logctl.admin.changes.hidden_topics import read_hidden_topics
+
+        seen = seen._replace(hidden=read_hidden_topics(cluster, topics, deadline))
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 

@@ -79,6 +79,7 @@ class UndoPlan(NamedTuple):
         undo = undo._replace(
             title=f"{undo.title}, to undo {record.plan_id}",
             summary=undo.warnings,
+            undoes=record.plan_id,
             warnings=due.warnings,
             notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
         )
@@ -111,6 +112,7 @@ class UndoPlan(NamedTuple):
             warnings=tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
+            undoes=self.record.plan_id,
         )
         undo = undo._replace(warnings=(*undo.warnings, *vanished_warnings(plan, snapshot)))
         undo = with_range_warnings(undo, snapshot)

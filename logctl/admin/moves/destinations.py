@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from contextlib import suppress
 from itertools import takewhile
 from typing import Final
 
-from logctl.admin.changes.operation import Step
-from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Observe, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.gates import cancel_gates
 from logctl.admin.moves.held import every_partition, refuse_stopped
@@ -20,9 +19,10 @@ _STARTING_BROKERS: Final = ("process.", "restart.", "service.", "machine.", "eng
 """The actions after which other brokers may be running."""
 
 
-def refuse_stopped_destinations(steps: Iterable[Step], session: Session, undoes: str | None = None) -> None:
+def refuse_stopped_destinations(plan: Plan, session: Session, observe: Observe) -> Plan:
     """Raises OperationFailed if a step would copy a replica to a broker that is not running. Raises Declined if the
     undo of the plan `undoes` would cancel a move away from such a broker."""
+    steps, undoes = plan.steps, plan.undoes
     targets: dict[TopicPartition, tuple[int, ...]] = {}
     for step in takewhile(lambda step: not step.action.startswith(_STARTING_BROKERS), steps):
         if step.action == "replicas.move":
@@ -31,8 +31,8 @@ def refuse_stopped_destinations(steps: Iterable[Step], session: Session, undoes:
     running = session.cluster.refresh(session.deadline).brokers
     doubtful = [place for place, brokers in targets.items() if not running.keys() >= {*brokers}]
     if not doubtful:
-        return
-    snapshot = observe(session, SnapshotRequest(tuple(by_topic(doubtful)), resources=(MOVES,)))
+        return plan
+    snapshot = observe(SnapshotRequest(tuple(by_topic(doubtful)), resources=(MOVES,)))
     every = {held.place: held for held in every_partition(snapshot, snapshot.states.get(MOVES) or {})}
     partitions = [every[place] for place in doubtful if place in every]
     for held in partitions:
@@ -41,3 +41,4 @@ def refuse_stopped_destinations(steps: Iterable[Step], session: Session, undoes:
     for closed in cancel_gates(moving, running):
         hint = f"to proceed anyway, run `logctl reassign rollback {undoes} --allow {closed.gate}`"
         raise Declined(closed.sentence, hint)
+    return plan

@@ -16,7 +16,7 @@ REPLICAS_KIND: Final = ResourceKind(
     actions=(move_replicas,),
     observe=observe_replicas,
     consequences=(of_moved_replicas, of_broker_loads),
-    check_stored_steps=refuse_stopped_destinations,
+    check_steps=refuse_stopped_destinations,
     preview_table=grid_table,
     shown_by="partition list",
 )

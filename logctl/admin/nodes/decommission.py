@@ -26,6 +26,7 @@ from typing import NamedTuple, TypedDict
 
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.action import action
+from logctl.admin.changes.hidden_topics import hidden_text
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
@@ -45,7 +46,7 @@ from logctl.admin.nodes.voters import (
     tolerance,
     voter,
 )
-from logctl.admin.topics.hidden import hidden_text, hidden_topics
+from logctl.admin.topics.hidden import hidden_topics
 from logctl.admin.wording import counted
 from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need

@@ -22,9 +22,10 @@ from types import MappingProxyType
 from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
 from logctl.admin.changes.events import Event, Progressed
+from logctl.admin.changes.hidden_topics import hidden_text
 from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.nodes.cluster_view import look
-from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
+from logctl.admin.topics.hidden import hidden_topic_counts
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.cluster import broker_metadata, probe_brokers

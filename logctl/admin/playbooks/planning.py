@@ -50,7 +50,7 @@ from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
-from logctl.admin.runner import with_saved_deletions
+from logctl.admin.runner import checked_steps, with_saved_deletions
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import matches
 
@@ -170,6 +170,7 @@ class PlaybookPlanner:
         wants = operation.wants()
         snapshot = observe(self._session, wants)
         plan = operation.plan(self.projection.onto(self._with_new_topics(snapshot, wants), wants))
+        plan = checked_steps(plan, self._session, lambda more: self.projection.onto(observe(self._session, more), more))
         if validates and not self._unforeseen and not (self._projected and self.projection.affects(wants)):
             doubts = validate_plan(plan, self._session)
             plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))

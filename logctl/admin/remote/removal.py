@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.hidden_topics import hidden_text
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
@@ -16,7 +17,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import held_by, summary
 from logctl.admin.nodes.voters import ALIVE_MS
 from logctl.admin.remote.joining import has_listening_server
-from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
+from logctl.admin.topics.hidden import hidden_topic_counts
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

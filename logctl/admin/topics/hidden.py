@@ -10,18 +10,14 @@ from collections import Counter
 from collections.abc import Collection
 from typing import Final
 
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, State
+from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State, observe_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
 from logctl.client.admin.cluster import denied_topics
-from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
 from logctl.common.patterns import is_pattern, literal_prefix, matches
-
-_REQUEST_S: Final = 5.0
 
 
 def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> dict[int, int]:
@@ -32,7 +28,7 @@ def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: De
 
 def may_match_hidden_topics(cluster: Cluster, patterns: Collection[str], deadline: Deadline) -> bool:
     """Return whether a pattern matches a hidden topic, or has a prefix that the user may not describe as a whole."""
-    probes = sorted({f"{literal_prefix(pattern)}logctl-probe" for pattern in patterns if is_pattern(pattern)})
+    probes = sorted({f"{literal_prefix(pattern)}{PROBE}" for pattern in patterns if is_pattern(pattern)})
     if not probes:
         return False
     if denied_topics(cluster, probes, deadline):
@@ -42,20 +38,8 @@ def may_match_hidden_topics(cluster: Cluster, patterns: Collection[str], deadlin
 
 
 def _hidden_replicas(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> set[tuple[int, str]]:
-    visible = {topic.name for topic in cluster.refresh(deadline, None).topics}
-    running = cluster.brokers.keys() & brokers
-    try:
-        directories = describe_log_dirs(cluster, deadline.at_most(_REQUEST_S), running).found if running else []
-    except LogctlError:
-        return set()
-    unlisted = {(directory.broker, replica.topic) for directory in directories for replica in directory.replicas}
-    unlisted = {(broker, topic) for broker, topic in unlisted if topic not in visible}
-    denied = denied_topics(cluster, sorted({topic for _, topic in unlisted}), deadline) if unlisted else set()
-    return {(broker, topic) for broker, topic in unlisted if topic in denied}
-
-
-def hidden_text(count: int) -> str:
-    return f"{counted(count, 'topic')} that the current user is not authorized to describe"
+    hidden = observe_topics(cluster, SnapshotRequest(None, hidden=True), deadline).hidden
+    return {(broker, topic) for broker in brokers for topic in hidden.on(broker)}
 
 
 def hidden_topics(broker: int) -> Resource:

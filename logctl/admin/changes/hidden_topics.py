@@ -1,0 +1,43 @@
+"""Finds the topics that the brokers hold and that the user may not describe.
+
+Metadata omits such topics without a sign. DescribeLogDirs needs only Describe on the cluster, and names every replica.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection
+from typing import Final
+
+from logctl.admin.changes.snapshot import HiddenTopics
+from logctl.admin.wording import counted
+from logctl.client.admin.cluster import denied_topics
+from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+
+PROBE: Final = "logctl-probe"
+"""A name that no topic has. Brokers deny Metadata for that name unless the user may describe all topics."""
+_REQUEST_S: Final = 5.0
+
+
+def read_hidden_topics(cluster: Cluster, visible: Collection[str], deadline: Deadline) -> HiddenTopics:
+    """Return the hidden topics. `visible` are topics that the user is known to see."""
+    unlisted: dict[str, set[int]] = defaultdict(set)
+    try:
+        directories = describe_log_dirs(cluster, deadline.at_most(min(_REQUEST_S, deadline.left_s / 2)))
+    except LogctlError:
+        is_listed = False
+    else:
+        is_listed = not directories.failures
+        for directory, replica in directories.replicas():
+            if replica.topic not in visible:
+                unlisted[replica.topic].add(directory.broker)
+    names = sorted(unlisted) if is_listed else [*sorted(unlisted), PROBE]
+    denied = denied_topics(cluster, names, deadline) if names else set()
+    return HiddenTopics({name: unlisted[name] for name in sorted(denied & unlisted.keys())}, PROBE not in denied)
+
+
+def hidden_text(count: int) -> str:
+    return f"{counted(count, 'topic')} that the current user is not authorized to describe"
