@@ -156,7 +156,7 @@ class Plugin(NamedTuple):
     kinds_outside_cluster: tuple[str, ...] = ()
     """A plan with only steps of these kinds does not count as the 'last' change."""
     ruled_actions: tuple[RuledAction, ...] = ()
-    """The actions from which a site can protect resources (`rules/affected.py`)."""
+    """The actions from which a site can protect resources (`rules/violations.py`)."""
     state_sections: tuple[StateSection, ...] = ()
     topics: tuple[StateTopic, ...] = ()
     group_prefix: str = ""

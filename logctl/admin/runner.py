@@ -36,9 +36,10 @@ from logctl.admin.changes.operation import (
     refuse_other_services,
 )
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
-from logctl.admin.changes.resource_kinds import ResourceKind, resource_kind
-from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.resource_kinds import step_kinds
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
+from logctl.admin.consequences.assessment import assess
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import hooks, service_commands
@@ -110,14 +111,14 @@ class ChangeRun:
     def validate(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
         doubts = validate_plan(self.whole_plan, self.session, self._left)
-        self.assess()
+        self.estimate()
         known = self.plan.consequences or ()
         self.plan = self.plan._replace(consequences=(*(doubt for doubt in doubts if doubt not in known), *known))
 
-    def assess(self, *, warnings_only: bool = False) -> None:
+    def estimate(self, *, warnings_only: bool = False) -> None:
         """Add the consequences to the plan: all for a preview, or only the warnings, which cost fewer requests."""
         if self.plan.consequences is None:
-            from logctl.admin.consequences.assessment import consequences_of
+            from logctl.admin.consequences.estimates import consequences_of
 
             consequences = consequences_of(self.plan, self.session, warnings_only=warnings_only)
             self.plan = self.plan._replace(consequences=consequences)
@@ -227,7 +228,11 @@ class ChangeRun:
         journal = journal_to_write(session, self.whole_plan)
         if self.origin.resumes is not None:
             return journal.resume(self.origin.resumes, circumstances, self.step_numbers)
-        return journal.begin(self.whole_plan, circumstances)
+        plan = self.whole_plan
+        if self.origin.undoes:  # see `JournalledPlan.not_undone`
+            others = (warning for warning in plan.warnings if warning not in plan.not_undone)
+            plan = plan._replace(warnings=plan.not_undone, summary=(*plan.summary, *others))
+        return journal.begin(plan, circumstances)
 
 
 def plan_change(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
@@ -247,11 +252,11 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         plan = plan._replace(cluster_id=snapshot.cluster_id)
     if snapshot.services:
         plan = plan._replace(services=snapshot.services, service_ids=snapshot.service_ids)
-    for kind in _step_kinds(plan):
+    for kind in step_kinds(plan):
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
     run = ChangeRun(session, with_saved_deletions(plan, session), origin)
-    return _with_reverts(_rechecked(_throttled_undo(run, operation) if origin.undoes else run, (wants, snapshot)))
+    return _with_reverts(_assessed(_throttled_undo(run, operation) if origin.undoes else run, wants, snapshot))
 
 
 def _with_reverts(run: ChangeRun) -> ChangeRun:
@@ -327,27 +332,13 @@ def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAM
     return run
 
 
-def _step_kinds(plan: Plan) -> list[ResourceKind]:
-    return [resource_kind(name) for name in dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)]
-
-
-def _rechecked(run: ChangeRun, seen: tuple[SnapshotRequest, Snapshot] | None = None) -> ChangeRun:
-    """Check the due steps against the present cluster, and return the run."""
-    is_whole = run.plan is run.whole_plan
-    run.plan = checked_steps(
-        run.plan, run.session, lambda wants: seen[1] if seen and seen[0].covers(wants) else observe(run.session, wants)
-    )
-    if is_whole:
-        run.whole_plan = run.plan
+def _assessed(run: ChangeRun, wants: SnapshotRequest, seen: Snapshot) -> ChangeRun:
+    """Assess the due steps, and return the run. `seen` was just read for `wants`."""
+    run.plan = assess(run.plan, run.session, wants, seen)
+    due = dict(zip(run.due_numbers, run.plan.steps, strict=True))
+    steps = tuple(due.get(number, step) for number, step in enumerate(run.whole_plan.steps))
+    run.whole_plan = run.whole_plan._replace(steps=steps, warnings=run.plan.warnings)
     return run
-
-
-def checked_steps(plan: Plan, session: Session, read: Observe) -> Plan:
-    """Return the plan with the warnings of its gates. Raises the refusal of a closed gate."""
-    for kind in _step_kinds(plan):
-        if kind.check_steps:
-            plan = kind.check_steps(plan, session, read)
-    return plan
 
 
 def resume_plan(
@@ -359,15 +350,22 @@ def resume_plan(
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
     planned nor as the plan wants it. Raises OperationFailed if replicas would move to a broker that is not running.
     """
-    return _with_reverts(_rechecked(_left_of(session, with_saved_deletions(plan, session), source, origin, done)))
+    plan = with_saved_deletions(plan, session)
+    snapshot = observe(session, plan.wants)
+    return _with_reverts(_assessed(_left_of(session, plan, snapshot, source, origin, done), plan.wants, snapshot))
 
 
 def _left_of(
-    session: Session, plan: Plan, source: str, origin: Origin, done: Iterable[int], begun: tuple[int, ...] = ()
+    session: Session,
+    plan: Plan,
+    snapshot: Snapshot,
+    source: str,
+    origin: Origin,
+    done: Iterable[int],
+    begun: tuple[int, ...] = (),
 ) -> ChangeRun:
     from logctl.admin.changes.plan_files import secrets_missing
 
-    snapshot = observe(session, plan.wants)
     refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, source)
     refuse_other_services(plan, snapshot, source)
     left = remaining(plan, done, snapshot, begun)
@@ -388,9 +386,11 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
     from logctl.admin.changes.team.review import claimed_plan, refusing_nonsense, with_claimed_author
 
     if not record.is_foreign:
-        return _rechecked(_rest_of(session, with_claimed_author(record.plan(), record), record, origin))
+        run, snapshot = _rest_of(session, with_claimed_author(record.plan(), record), record, origin)
+        return _assessed(run, run.plan.wants, snapshot)
     with refusing_nonsense(record):
-        return _rechecked(_taken_over(_rest_of(session, claimed_plan(record), record, origin), record))
+        claimed, _ = _rest_of(session, claimed_plan(record), record, origin)
+        return _taken_over(claimed, record)
 
 
 def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
@@ -399,7 +399,8 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
     from logctl.admin.changes.team.shared_actions import AUTHOR_SAVES
 
     session, due = claimed.session, claimed.plan
-    plan, indexes = reviewed(record, due, observe(session, review_wants(due.steps)))
+    snapshot = observe(session, wants := review_wants(due.steps))
+    plan, indexes = reviewed(record, due, snapshot)
     plan = with_saved_deletions(with_claimed_author(plan, record), session)
     warnings = [*due.warnings, *plan.warnings]
     is_saved = any(SAVE_FIRST in step.arguments for step in plan.steps)
@@ -408,17 +409,17 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
     every = Remaining(tuple(range(len(plan.steps))))
     run = ChangeRun(session, plan._replace(warnings=tuple(warnings)), claimed.origin, every)
     run.step_numbers = [claimed.due_numbers[index] for index in indexes]
-    return run
+    return _assessed(run, wants, snapshot)
 
 
-def _rest_of(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> ChangeRun:
+def _rest_of(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> tuple[ChangeRun, Snapshot]:
     from logctl.admin.changes.history import DONE
 
-    source = f"plan {record.plan_id}"
-    run = _left_of(session, plan, source, origin, record.done, tuple(record.steps))
+    source, snapshot = f"plan {record.plan_id}", observe(session, plan.wants)
+    run = _left_of(session, plan, snapshot, source, origin, record.done, tuple(record.steps))
     if record.outcome == DONE and run.plan.steps:
-        return _left_of(session, plan._replace(steps=(), changes=()), source, origin, ())
-    return run
+        run = _left_of(session, plan._replace(steps=(), changes=()), snapshot, source, origin, ())
+    return run, snapshot
 
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:

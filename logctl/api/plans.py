@@ -185,7 +185,7 @@ class Plan(BasePlan):
         with self._session(messages, override_rules) as session:
             self._begin(session, answer)
             run = _without_settled_acls(self._run_in(session))
-            run.assess(warnings_only=bool(run.plan.steps))
+            run.estimate(warnings_only=bool(run.plan.steps))
             self._plan = run.plan
             for sentence in warning_sentences(run.plan):
                 messages.warn(sentence)
@@ -212,7 +212,7 @@ class Plan(BasePlan):
         if self._plan.consequences is None:
             with self._session() as session:
                 run = self._run_in(session)
-                run.assess()
+                run.estimate()
                 self._plan = run.plan
         return self._inspected()
 

@@ -12,8 +12,8 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
 from logctl.admin.acls.unmatchable import acl_mismatches, principal_warnings
-from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
@@ -37,6 +37,8 @@ from logctl.client.names import or_near
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
+RANGES: Final = Resource("acl", "ranges")
+"""Looking at it shows the cluster's `RangeSupport` as a mapping."""
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
 
@@ -136,7 +138,7 @@ class Grant(NamedTuple):
             _refuse_ranges(missing)
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
-        warnings = (*_doubts(wanted), *unmatched_ranges((rule.host for rule in wanted), snapshot))
+        warnings = tuple(_doubts([rule for rule in wanted if rule in present], snapshot))
         for check in hooks(lambda plugin: plugin.grant_check, GrantCheck):
             warnings += tuple(check.warnings(missing, present))
         plan = Plan(
@@ -312,28 +314,43 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     """Return the plan that removes exactly these rules, which were seen."""
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
-    undo = Undo(
-        grant.name, f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}), _risk(rules)
-    )
-    step = Step(revoke.name, f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
+    undo = Undo(grant.name, f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}))
+    step = Step(revoke.name, f"remove {_rules_text(rules)}", arguments, about=_resources(rules), undo=undo)
     return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), cluster_id=cluster_id, wants=_looks(rules))
 
 
 def granting(rules: Sequence[Rule]) -> Step:
-    """Return the step that adds these rules. A deny rule removes access, an allow rule does not."""
+    """Return the step that adds these rules."""
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
-    undo = Undo(revoke.name, f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE)
-    return Step(grant.name, f"add {_rules_text(rules)}", arguments, _risk(rules), _resources(rules), undo)
+    undo = Undo(revoke.name, f"remove {_rules_text(rules)}", arguments)
+    return Step(grant.name, f"add {_rules_text(rules)}", arguments, about=_resources(rules), undo=undo)
 
 
-def _risk(rules: Iterable[Rule]) -> Risk:
-    return Risk.DISRUPTIVE if any(rule.permission == "deny" for rule in rules) else Risk.SAFE
+def _grant_effects(arguments: RulesArguments, context: StepContext) -> Iterator[Effect]:
+    """Yield the users that lose access by a new deny ACL, and the warnings about ACLs that may match nothing."""
+    rules = [rule_of(entry_of(rule_from(fields))) for fields in arguments["rules"]]
+    yield from (_lost_access(rule) for rule in rules if rule.permission == "deny")
+    ranges = range_resources(rules)
+    seen = context.observe(SnapshotRequest(resources=ranges)) if ranges else Snapshot()
+    yield from (Effect(warning=sentence) for sentence in _doubts(rules, seen))
 
 
-def _doubts(rules: Iterable[Rule]) -> list[str]:
-    """Return one warning for each name that may match nothing, however many ACLs have the name."""
-    first_with = {mismatch: rule for rule in reversed(list(rules)) for mismatch in acl_mismatches(rule)}
-    return [f"the ACL '{rule}' may have no effect: {mismatch}" for mismatch, rule in reversed(first_with.items())]
+def revocation_effects(arguments: RulesArguments, context: StepContext) -> Iterator[Effect]:
+    for rule in map(rule_from, arguments["rules"]):
+        yield Effect(Risk.DISRUPTIVE) if rule.permission == "deny" else _lost_access(rule)
+
+
+def _lost_access(rule: Rule) -> Effect:
+    return Effect(Risk.DISRUPTIVE, resource=Resource("user", rule.principal.removeprefix("User:")))
+
+
+def _doubts(rules: Sequence[Rule], snapshot: Snapshot) -> Iterator[str]:
+    """Yield one warning for each name or range of addresses that may match nothing, however many ACLs have it."""
+    first_with = {mismatch: rule for rule in reversed(rules) for mismatch in acl_mismatches(rule)}
+    yield from (f"the ACL '{rule}' may have no effect: {mismatch}" for mismatch, rule in reversed(first_with.items()))
+    if (support := snapshot.states.get(RANGES)) is not None and not support["matched"]:
+        for host in sorted({rule.host for rule in rules if is_range(rule.host)}):
+            yield f"ACLs for the host {host} have no effect: brokers before Kafka 4.4 match no ranges"
 
 
 def _rules_text(rules: Sequence[Rule]) -> str:
@@ -365,7 +382,7 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 # -- the actions of the steps ------------------------------------------------------------------------------------------
 
 
-@action("acl.grant")
+@action("acl.grant", _grant_effects)
 def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka has no dry run for this request. Ranges are checked again, for a plan that was
     saved."""
@@ -382,7 +399,7 @@ def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(session.cluster, subjects, session.deadline))
 
 
-@action("acl.revoke")
+@action("acl.revoke", revocation_effects)
 def revoke(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka has no dry run for this request."""
     rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])

@@ -10,6 +10,7 @@ that the plan is to stop, and that has ended by itself, is no reason to refuse. 
 refused whole if the cluster rejects one of its values. For each step:
 
 - A step that is about a resource which failed, or whose outcome is unknown, in an earlier step is not begun.
+  A failed move of replicas counts as a failure of their topic.
 - A failure does not hold up steps about other resources, unless they are disruptive: a disruptive plan stops at the
   first failure. Safe steps and destructive ones (each was confirmed) go on.
 - A gate that finds something ends the run: before the first step at once, so that the operator can check; between steps
@@ -26,7 +27,7 @@ not begun is reported as failed, with the reason, so that every resource of the 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from logctl.admin.changes.action import AnyAction
@@ -52,7 +53,7 @@ from logctl.admin.changes.events import (
     Waiting,
 )
 from logctl.admin.changes.operation import SAVE_FIRST, Change, DeletionBackup, Plan, Risk, Step, refuse_other_services
-from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.resource_kinds import find_action, resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import (
     Remaining,
@@ -116,13 +117,12 @@ class Recorder:
 def action_named(name: str) -> AnyAction:
     """Return the action that a step names. Raises UsageError for an unknown name, which an edited plan file may
     have."""
-    known = {action.name: action for action in resource_kind(name.partition(".")[0]).actions}
-    if name not in known:
+    if (action := find_action(name)) is None:
         raise UsageError(
             f"the plan has the unknown action {name!r}",
             "the plan was edited, or made by another logctl version: plan the change again with this version",
         )
-    return known[name]
+    return action
 
 
 def validate(plan: Plan, session: Session, left: Remaining | None = None) -> Iterator[Event]:
@@ -158,10 +158,17 @@ def validate_plan(plan: Plan, session: Session, left: Remaining | None = None) -
 
 
 def _validate_step(number: int, step: Step, session: Session) -> Outcomes:
-    try:
+    with naming_bad_arguments(number):
         outcomes = action_named(step.action)(session, step.arguments, True)
-        return {} if isinstance(outcomes, Generator) else outcomes
-    except (KeyError, TypeError, ValueError, AttributeError) as error:
+    return {} if isinstance(outcomes, Generator) else outcomes
+
+
+@contextmanager
+def naming_bad_arguments(number: int) -> Iterator[None]:
+    """Raise UsageError if the block fails on the arguments of this step, which may come from an edited plan file."""
+    try:
+        yield
+    except (LookupError, TypeError, ValueError, AttributeError) as error:
         reason = f"{error} is missing" if isinstance(error, KeyError) else str(error)
         hint = "write the plan file again: run the original command with --dry-run -o json"
         raise UsageError(f"steps[{number}].arguments: {reason}", hint) from error
@@ -359,6 +366,7 @@ class _Run:
         if self._halt is not None:
             return self._halt
         before = self._doubtful.union(self._failed)
+        before |= {Resource("topic", name.partition(":")[0]) for kind, name in before if kind == "replicas"}
         if before.intersection(about(self._plan, step)):
             return OperationFailed("an earlier step of the plan for the same resource was not completed")
         if before and step.risk is Risk.DISRUPTIVE:

@@ -146,6 +146,12 @@ class JournalledPlan:
         """Return the steps that the cluster is known to have done."""
         return frozenset(number for number, step in self.steps.items() if step.state == DONE)
 
+    @property
+    def not_undone(self) -> list[str]:
+        """What an undo has left as it is. The journal's format has these sentences, and no others, as the `warnings` of
+        an undo."""
+        return list(self.document.get("warnings") or ())
+
     def refuse_unsettled(self, verb: str) -> None:
         """Raise Declined if another process is running the plan, or the plan was undone. `verb` is 'resumed' or
         'undone', for the message."""
@@ -334,7 +340,7 @@ def read_history(journal: Journal) -> History:
         undone = records.get(record.undoes or "")
         if undone and record.outcome == DONE and (not record.is_foreign or undone.accepts_foreign(record.cluster_id)):
             undone.undone_by = record.plan_id
-            undone.undone_whole = not record.document.get("warnings")
+            undone.undone_whole = not record.not_undone
     return History(tuple(records.values()), damaged)
 
 

@@ -8,19 +8,22 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from itertools import chain
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Severity
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.errors import LogctlError, UsageError
 from logctl.security.secrets import concealed
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.effect import Effect
     from logctl.admin.changes.events import RunningAction
+    from logctl.admin.changes.topic_transition import TopicTransition
 
 __all__ = ["Adoption", "Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 
@@ -59,6 +62,7 @@ class Step(NamedTuple):
     """One request of a plan. `action` is the name of an `Action`; `sentence` describes the step to the operator.
 
     `about`: the resources it changes; all of the plan's when empty. `undo` is None if it cannot be undone.
+    The assessment sets `risk` if the action declares its effects.
     `gates` name the health checks (`admin/health/checks.py`) that must find nothing before the step begins.
     """
 
@@ -90,8 +94,8 @@ class Plan(NamedTuple):
     steps together amount to, where that is not plain from them. `consequences`: None until they were computed for a
     preview; they hold current figures, so a plan that is read from a file gets new ones. `services`: the URLs of the
     services that it was planned against, and `service_ids` their identities. `aims`: what the operator asked
-    for, by kind of resource, as JSON data for that kind's `check_aim`. `stage_ends`: in the plan of a whole playbook,
-    the number of steps up to the end of each of its changes. `is_taken_over`: the plan rests on journal entries of
+    for, by kind of resource, as JSON data for that kind's `check_aim`. `stages`: in the plan of a whole playbook,
+    the plans of its changes, one for each step of the playbook. `is_taken_over`: the plan rests on journal entries of
     another machine, so it is always shown and confirmed. `refusal`: why a part of the request is left out; it gives a
     dry run its exit code, and is not stored. Nor are `reverts`, the warnings of journalled changes that state files
     take back, `unprompted_refusal`, which applies unless the operator confirms the plan at a prompt, and `declared`,
@@ -109,7 +113,7 @@ class Plan(NamedTuple):
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     aims: Mapping[str, Any] = MappingProxyType({})
-    stage_ends: tuple[int, ...] = ()
+    stages: tuple[Plan, ...] = ()
     is_taken_over: bool = False
     refusal: LogctlError | None = None
     reverts: tuple[Consequence, ...] = ()
@@ -118,6 +122,11 @@ class Plan(NamedTuple):
     adoptions: tuple[Adoption, ...] = ()
     undoes: str | None = None
     """The id of the journalled plan that this plan takes back; not stored."""
+    not_undone: tuple[str, ...] = ()
+    """Those warnings of an undo that name what the undo leaves as it is."""
+    effects: tuple[Effect, ...] = ()
+    transitions: tuple[TopicTransition, ...] = ()
+    """The assessment adds the effects and the topics' transitions, step by step. Neither is stored."""
 
     @property
     def is_of_state_files(self) -> bool:
@@ -126,6 +135,12 @@ class Plan(NamedTuple):
     @property
     def risk(self) -> Risk:
         return max((step.risk for step in self.steps), default=Risk.SAFE)
+
+    @property
+    def topics_losing_records(self) -> set[str]:
+        """The topics with a destructive deletion among the plan's effects."""
+        resources = (effect.resource for effect in self.effects if effect.deletes and effect.risk is Risk.DESTRUCTIVE)
+        return {resource.name for resource in resources if resource and resource.kind == "topic"}
 
     @property
     def implied(self) -> frozenset[Resource]:
@@ -208,6 +223,52 @@ def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
                     f"but the {name} service at {urls} has {field} {present}",
                     f"start the {name} service that has {field} {expected}, at {planned}",
                 )
+
+
+def merge_plans(title: str, plans: Sequence[Plan], cluster_id: str | None = None) -> Plan:
+    """Return the plan that does the steps of these plans in order, with one change for each resource. A plan without
+    `wants` is verified by the observers of its resources."""
+    changes: dict[Resource, Change] = {}
+    steps, requests = list[Step](), list[SnapshotRequest]()
+    for plan in plans:
+        resources = tuple(change.resource for change in plan.changes)
+        steps += [step if step.about else step._replace(about=resources) for step in plan.steps]
+        if plan.steps or resources:
+            requests.append(SnapshotRequest(resources=resources) if plan.wants == SnapshotRequest() else plan.wants)
+        for resource, before, after in plan.changes:
+            first = changes.get(resource)
+            states = (overlaid(before, first.before), overlaid(first.after, after)) if first else (before, after)
+            changes[resource] = Change(resource, *states)
+    wants = merged(requests)
+    # A topic among `settings` would show only its settings.
+    grown = {resource for resource, _, after in changes.values() if "partitions" in (after or ())}
+    settings = tuple(entity for entity in wants.settings if Resource(*entity) not in grown)
+    return Plan(
+        title,
+        changes=tuple(changes.values()),
+        steps=tuple(steps),
+        notes=tuple(note for plan in plans for note in plan.notes),
+        warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
+        cluster_id=cluster_id,
+        wants=wants._replace(settings=settings, configs=wants.configs or settings != wants.settings),
+        summary=tuple(line for plan in plans for line in plan.summary),
+        aims=_merged_aims([{}, *(plan.aims for plan in plans)]),
+        not_undone=tuple(sentence for plan in plans for sentence in plan.not_undone),
+    )
+
+
+def overlaid(state: State, newer: State) -> State:
+    """Merge two states of one resource. `newer` decides whether the resource exists, and each value that it has."""
+    if not (isinstance(state, Mapping) and isinstance(newer, Mapping)):
+        return newer
+    return {**state, **{key: overlaid(state.get(key), value) for key, value in newer.items()}}
+
+
+def _merged_aims(aims: Sequence[Any]) -> Any:
+    """Merge mappings by key, and concatenate the lists in them."""
+    if isinstance(aims[0], Mapping):
+        return {key: _merged_aims([aim[key] for aim in aims if key in aim]) for key in dict.fromkeys(chain(*aims))}
+    return list(chain(*aims)) if isinstance(aims[0], list | tuple) else aims[-1]
 
 
 def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> Plan:

@@ -33,8 +33,6 @@ _ALTERED_SHOWN: Final = 5
 _TITLE_CELLS: Final = 100
 _TABLED_NOUNS: Final = {"config.change": "settings", "group.set_offsets": "offsets"}
 _IN_GROUP_TABLE: Final = ("offsets-lost", "more-groups-changed")
-_OFFSET_ACTIONS: Final = ("group.delete", "group.set_offsets")
-"""These actions destroy only offsets, which their undo restores."""
 INDENT: Final = "  "
 SHELL_HINT: Final = "-v shows all"
 
@@ -184,12 +182,12 @@ def note_sentences(plan: Plan) -> list[str]:
 
 def verdict_of(plan: Plan) -> str:
     """Return 'disruptive, can be undone'. A safe plan has only the second part."""
-    from logctl.admin.changes.undo import irreversible_steps
+    from logctl.admin.changes.undo import irreversible_steps, loses_data
 
     final = irreversible_steps(plan)
     if len(final) == len(plan.steps):
         undo = "cannot be undone"
-    elif any(step.risk is Risk.DESTRUCTIVE and step.action not in _OFFSET_ACTIONS for step in plan.steps):
+    elif loses_data(plan):
         undo = "undo does not restore data"
     else:
         undo = "can be undone in part" if final else "can be undone"

@@ -39,6 +39,10 @@ class ResourceKind(NamedTuple):
     """Compute what follows from a change of such resources."""
     preview_table: Callable[[Plan], PreviewTable] | None = None
     """Makes a table of a plan with steps of this kind, where the states do not suffice."""
+    changes_topics: bool = False
+    """The steps create topics or change their settings, so their assessment needs a forecast."""
+    undo_restores_data: bool = False
+    """An undo by an action of this kind brings back what a destructive step has deleted."""
     needs_broker: bool = True
     service: str = ""
     """The HTTP service that holds the resources, which then need no broker."""
@@ -142,6 +146,18 @@ def resource_kind(name: str) -> ResourceKind:
     """Import and return the kind of this name. A kind that is not declared has neither actions nor an observer."""
     module = kind_modules().get(name)
     return _kinds_in(module)[name] if module else ResourceKind(name)
+
+
+def kind_of_action(action: str) -> ResourceKind:
+    return resource_kind(action.partition(".")[0])
+
+
+def step_kinds(plan: Plan) -> list[ResourceKind]:
+    return [resource_kind(name) for name in dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)]
+
+
+def find_action(name: str) -> AnyAction | None:
+    return next((action for action in kind_of_action(name).actions if action.name == name), None)
 
 
 @cache

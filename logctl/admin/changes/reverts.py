@@ -17,7 +17,7 @@ from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.history import FAILED, JournalledPlan
 from logctl.admin.changes.listing import author_text
-from logctl.admin.changes.operation import Adoption, Change, Plan, Risk
+from logctl.admin.changes.operation import Adoption, Change, Plan
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.state_check import about
 from logctl.admin.changes.team.cluster_plans import plans_in
@@ -76,13 +76,13 @@ def with_reverts(plan: Plan, session: Session) -> Plan:
     pending = _pending_edits(records, resources, adopted)
     session.deadline.extend(time.monotonic() - began_s)
     plan = plan._replace(adoptions=(*plan.adoptions, *_adoptions(pending, plan.declared)))
-    at_risk = {resource for step in plan.steps if step.risk is Risk.DESTRUCTIVE for resource in about(plan, step)}
+    at_risk = plan.topics_losing_records
     reverted: _Reverted = defaultdict(list)
     deleting: _Reverted = defaultdict(list)
     for edit in edits:
         for record, earlier in _reverted_by(edit, pending[edit.resource]):
             reverted[record].append(earlier)
-            if edit.resource.kind == "topic" and edit.resource in at_risk and edit.field in _KEEP_RECORDS:
+            if edit.resource.kind == "topic" and edit.resource.name in at_risk and edit.field in _KEEP_RECORDS:
                 deleting[record].append(earlier)
     if not reverted:
         return plan

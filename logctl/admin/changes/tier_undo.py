@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterable
 from typing import Final
 
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Snapshot
 
 CONFIGURE: Final = "tier.configure"
@@ -17,7 +17,7 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
     """Return the undo without the edits that lower a total retention limit, and with a warning for each. Steps that
     then change nothing are dropped."""
     changes = {change.resource: change for change in undo.changes}
-    steps, warnings = [], list(undo.warnings)
+    steps, warnings = [], list(undo.not_undone)
     for step in undo.steps:
         if step.action != CONFIGURE or step.arguments["changes"].keys().isdisjoint(TOTAL_LIMITS):
             steps.append(step)
@@ -40,14 +40,9 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
         change = Change(resource, before, {**after, "configs": wanted})
         if edits and any(before[key] != value for key, value in (change.after or {}).items() if key in before):
             changes[resource] = change
-            steps.append(_step_of(step._replace(arguments={**step.arguments, "changes": edits}), change))
-    return undo._replace(changes=tuple(changes.values()), steps=tuple(steps), warnings=tuple(warnings))
-
-
-def _step_of(step: Step, change: Change) -> Step:
-    """Return the step with the sentence and the risk of the remaining edits."""
-    sentence = "; ".join(_effects(change))
-    return step._replace(sentence=sentence, risk=min(step.risk, Risk.DISRUPTIVE))
+            arguments = {**step.arguments, "changes": edits}
+            steps.append(step._replace(sentence="; ".join(_effects(change)), arguments=arguments))
+    return undo._replace(changes=tuple(changes.values()), steps=tuple(steps), not_undone=tuple(warnings))
 
 
 def _effects(change: Change) -> Iterable[str]:

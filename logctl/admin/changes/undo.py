@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.changes.operation import (
     SAVE_FIRST,
@@ -23,7 +22,7 @@ from logctl.admin.changes.operation import (
 )
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
-from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.resource_kinds import kind_of_action, resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.changes.state_check import (
     ChangeState,
@@ -75,12 +74,11 @@ class UndoPlan(NamedTuple):
             }
             due = self._reversed(claimed, snapshot._replace(settings=settings))
             undo, _ = reviewed(record, due, snapshot)
-        # In the journal, the warnings of an undo mean that the undo is partial.
         undo = undo._replace(
             title=f"{undo.title}, to undo {record.plan_id}",
-            summary=undo.warnings,
             undoes=record.plan_id,
-            warnings=due.warnings,
+            warnings=(*undo.warnings, *due.not_undone),
+            not_undone=(*undo.not_undone, *due.not_undone),
             notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
         )
         return with_claimed_author(undo, record)
@@ -102,6 +100,7 @@ class UndoPlan(NamedTuple):
                 f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps, self.target)
             )
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
+        left_out = (f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
             changes=tuple(
@@ -109,18 +108,14 @@ class UndoPlan(NamedTuple):
             ),
             steps=tuple(_undo_step(plan, _in_present_order(step, snapshot)) for step in kept),
             notes=() if steps else (self._nothing_to_undo(plan, snapshot),),
-            warnings=tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
+            not_undone=(*dict.fromkeys(left_out), *vanished_warnings(plan, snapshot)),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
             undoes=self.record.plan_id,
         )
-        undo = undo._replace(warnings=(*undo.warnings, *vanished_warnings(plan, snapshot)))
-        undo = with_range_warnings(undo, snapshot)
-        return (
-            without_lower_retention(undo, snapshot)
-            if any(change.resource.kind == "tier" for change in changes)
-            else undo
-        )
+        if any(change.resource.kind == "tier" for change in changes):
+            undo = without_lower_retention(undo, snapshot)
+        return undo._replace(warnings=undo.not_undone)
 
     def _nothing_to_undo(self, plan: Plan, snapshot: Snapshot) -> str:
         """Return the note of an undo without steps, with the reason."""
@@ -189,13 +184,19 @@ def _restorable(change: Change) -> Change:
 def _may_have_effect(step: Step, record: StepRecord) -> bool:
     """Return whether the step may have changed something. The steps of some kinds can take effect and still fail."""
     if record.state == FAILED:
-        return resource_kind(step.action.partition(".")[0]).applies_despite_failure and step.undo is not None
+        return kind_of_action(step.action).applies_despite_failure and step.undo is not None
     return record.state != "not begun"
 
 
 def has_undo(plan: Plan) -> bool:
     """Return whether anything that the plan does can be taken back, as far as the plan itself shows."""
     return len(irreversible_steps(plan)) < len(plan.steps)
+
+
+def loses_data(plan: Plan) -> bool:
+    """Return whether a step deletes data that its undo does not bring back."""
+    deleting = (step for step in plan.steps if step.risk is Risk.DESTRUCTIVE)
+    return not all(kind_of_action((step.undo or step).action).undo_restores_data for step in deleting)
 
 
 def irreversible_steps(plan: Plan) -> list[Step]:
@@ -206,8 +207,8 @@ def irreversible_steps(plan: Plan) -> list[Step]:
 
 _LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside", "unit.disable")
 
-_RESTORABLE: Final = ("config.change", "tier.configure")
-"""Actions that can be taken back and made again even where they delete records: the settings themselves come back."""
+_RESTORABLE: Final = ("config.change", "tier.configure", "group.set_offsets", "user.delete")
+"""Destructive actions whose step can be taken back: the settings, offsets or passwords themselves come back."""
 
 
 def _nodes_gone(steps: Iterable[Step]) -> set[int]:

@@ -23,6 +23,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.history import DONE, JournalledPlan
 from logctl.admin.changes.journal import entry_time
@@ -157,7 +158,7 @@ def trigger_support(cluster: Cluster, topics: Sequence[str], deadline: Deadline)
     return max(facts, key=lambda fact: (bool(fact.obstacle), fact.support is Support.UNKNOWN))
 
 
-@action(BY_SETTINGS)
+@action(BY_SETTINGS, on_each("topic", "places", Risk.DISRUPTIVE, deletes=True))
 def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) -> Outcomes | RunningAction:
     """Set the temporary values, wait for the log cleaner, and restore the settings."""
     before = arguments["before"]

@@ -15,6 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -347,7 +348,7 @@ class TriggerCompaction(NamedTuple):
         )
 
 
-@action("compaction.trigger")
+@action("compaction.trigger", on_each("topic", "places", Risk.SAFE, deletes=True))
 def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | RunningAction:
     """Ask every logctl node that holds a replica to compact the step's partitions."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]

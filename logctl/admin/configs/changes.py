@@ -9,17 +9,15 @@ operators can add entries at the same time; the preview nevertheless shows the e
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property
+from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.configs.effects import setting_effects
 from logctl.admin.configs.listing import LIST_HINT
-from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warnings
-from logctl.admin.configs.losses import as_cluster_wide, inherited, keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import (
@@ -38,7 +36,6 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.client.setting_releases import release_hint
-from logctl.common.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.secrets import Secret, looks_secret
 
@@ -129,9 +126,7 @@ class _Part:
         self.entity = entity
         self.edits = edits
         self.known = {config.name: config for config in configs}
-        defaults = map(as_cluster_wide, of_a_broker if entity == ALL_BROKERS else ())
-        self._effective = self.known | {config.name: config for config in defaults}
-        self.names = set(self._effective)
+        self.names = {*self.known, *(config.name for config in of_a_broker if entity == ALL_BROKERS)}
         self.needed = {name: edit for name, edit in edits.items() if not self._is_so(name, edit)}
 
     def _is_so(self, name: str, edit: Edit) -> bool:
@@ -230,15 +225,6 @@ class _Part:
             return f"{name} on {self.entity} does not contain {' or '.join(edit.entries)}"
         return f"{name} is already {self._concealed(name, edit)} on {self.entity}"
 
-    def warnings(self) -> list[str]:
-        return [*self._doubts(), *self.losses, *_small_rates(self._texts), *self._small_local_size()]
-
-    def _small_local_size(self) -> Iterator[str]:
-        if self.entity.kind == "topic" and self._texts.keys() & LOCAL_SIZE_SETTINGS:
-            values = {name: inherited(one) if name in self._texts else one.value for name, one in self.known.items()}
-            given = {name: text for name, text in self._texts.items() if text is not None}
-            yield from local_size_warnings(self.entity.name, values | given)
-
     def _is_listed(self, name: str) -> bool:
         """True as well where it is not known which settings there are."""
         return not self.names or name in self.names or name in _LISTED_WHEN_SET
@@ -263,7 +249,7 @@ class _Part:
         names = re.findall(r"([\w-]+)://", (listeners.value or "").lower()) if listeners else []
         return found[2] if found and found[1] in names else name
 
-    def _doubts(self) -> list[str]:
+    def warnings(self) -> list[str]:
         """Names that the cluster does not list: it may refuse them, or keep them without any effect."""
         lists = "lists" if self.entity.has == "has" else "list"
         return [
@@ -272,29 +258,6 @@ class _Part:
             if edit is not None and not self._is_listed(name) and not self._is_listed(self._without_prefix(name))
         ]
 
-    @cached_property
-    def _texts(self) -> dict[str, str | None]:
-        """What each setting that changes will be; None for what is inherited."""
-        after = {name: self._after(name, edit) for name, edit in self.needed.items()}
-        return {name: None if value is None else str(value) for name, value in after.items()}
-
-    @cached_property
-    def losses(self) -> list[str]:
-        """Records that go for good."""
-        return losses(
-            self.entity, keeping(self.entity, self._effective, {}), keeping(self.entity, self._effective, self._texts)
-        )
-
-    @property
-    def risk(self) -> Risk:
-        return _risk(self.losses, self._texts)
-
-    @property
-    def risk_of_undoing(self) -> Risk:
-        """To put a longer retention back to a shorter one deletes records as well."""
-        now, then = keeping(self.entity, self._effective, {}), keeping(self.entity, self._effective, self._texts)
-        return _risk(losses(self.entity, then, now), self.restored() or {})
-
 
 _LISTED_WHEN_SET: Final = (
     "leader.replication.throttled.rate",
@@ -302,28 +265,6 @@ _LISTED_WHEN_SET: Final = (
     "replica.alter.log.dirs.io.max.bytes.per.second",
 )
 """Settings of brokers that Apache Kafka lists only where they are set."""
-
-
-def _risk(lost: Iterable[str], values: Mapping[str, str | None]) -> Risk:
-    """`lost`: what goes for good; `values`: what the settings are to be."""
-    if any(lost):
-        return Risk.DESTRUCTIVE
-    return Risk.DISRUPTIVE if any(_small_rates(values)) else Risk.SAFE
-
-
-def _small_rates(values: Mapping[str, str | None]) -> Iterator[str]:
-    """A warning for each rate that stops what it is to slow down."""
-    for name, text in values.items():
-        rate = _number(text) if text is not None and is_byte_rate(name) else None
-        if rate is not None and is_small_rate(rate):
-            yield small_rate_warning(name, rate, "the log cleaner" if "cleaner" in name else "replication")
-
-
-def _number(text: str) -> float | None:
-    try:
-        return float(text)
-    except ValueError:
-        return None
 
 
 def _meant(edit: Append | Subtract, entries: list[str]) -> list[str]:
@@ -344,7 +285,6 @@ def _step(parts: list[_Part]) -> Step:
         change_settings.name,
         sentence,
         _gathered([part.arguments() for part in parts]),
-        max(part.risk for part in parts),
         about=tuple(Resource(*part.entity) for part in parts),
         undo=_undo(parts),
     )
@@ -367,8 +307,7 @@ def _undo(parts: list[_Part]) -> Undo | None:
         f"{', '.join(_back(part.entity, name, value) for name, value in (before or {}).items())} on {part.entity}"
         for part, before in zip(parts, restored, strict=True)
     ]
-    risk = max(part.risk_of_undoing for part in parts)
-    return Undo(change_settings.name, f"restore {'; '.join(sentences)}", _gathered(each), risk)
+    return Undo(change_settings.name, f"restore {'; '.join(sentences)}", _gathered(each))
 
 
 def _back(entity: Entity, name: str, value: str | None) -> str:
@@ -378,7 +317,7 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
 # -- the action --------------------------------------------------------------------------------------------------------
 
 
-@action("config.change")
+@action("config.change", setting_effects)
 def change_settings(session: Session, arguments: ConfigArguments, dry: bool) -> dict[Any, LogctlError | None]:
     """The action of a ChangeSettings' step."""
     wanted = {Entity(part["kind"], part["name"]): part["changes"] for part in arguments.get("each") or [arguments]}

@@ -1,50 +1,87 @@
-"""Computes all consequences of a plan."""
+"""Judges a plan by the effects of its steps, however the change was asked for.
+
+    steps -> the forecast after each step -> the effects that each action declares -> risks, warnings, gates
+
+The states between steps count, because brokers act on them. A risk in a stored plan is only a record, and is replaced.
+The site's rules judge the same effects, and `estimates.py` adds figures to them.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Final
+from functools import cache
+from typing import TYPE_CHECKING, TypeVar
 
-from logctl.admin.changes.aims import check_aims
-from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
-from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.resource_kinds import AddedConsequences, Assessor, resource_kind
+from logctl.admin.changes.effect import Effect, StepContext, on_each
+from logctl.admin.changes.executor import naming_bad_arguments
+from logctl.admin.changes.operation import Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import find_action, step_kinds
+from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import hooks
-from logctl.client.deadline import Deadline
-from logctl.common.errors import LogctlError
+from logctl.admin.plugins import RuledAction, plugins
 
-_TIMEOUT_S: Final = 5.0
+if TYPE_CHECKING:
+    from logctl.admin.changes.topic_transition import TopicTransition
+    from logctl.admin.consequences.forecast import TopicForecast
 
-
-def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False) -> tuple[Consequence, ...]:
-    """Return the consequences, warnings first. What cannot be read is named as unknown, and never stops the change.
-    The time that this takes does not count against the session's deadline.
-
-    The consequences of a plan without steps are what remains of its aims."""
-    if not plan.steps:
-        return tuple(event.consequence for event in check_aims(plan, session))
-    kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
-    assessors = dict.fromkeys(assess for kind in dict.fromkeys(kinds) for assess in _assessors(kind))
-    consequences = [
-        consequence
-        for assess in assessors
-        if not (warnings_only and assess in NOTES_ONLY)
-        for consequence in _assessed(assess, plan, session)
-        if not warnings_only or consequence.severity is Severity.WARNING
-    ]
-    return tuple(sorted((*plan.reverts, *consequences), key=lambda consequence: -consequence.severity))
+_Step = TypeVar("_Step", Step, Undo)
 
 
-def _assessors(kind: str) -> list[Assessor]:
-    added = hooks(lambda plugin: plugin.consequences.get(kind, ""), AddedConsequences)
-    return [*resource_kind(kind).consequences, *(service.assess for service in added)]
+def assess(plan: Plan, session: Session, wants: SnapshotRequest, seen: Snapshot) -> Plan:
+    """Return the plan with its effects, risks and warnings in the present cluster. `seen` was just read for `wants`.
+    Raises the refusal of a closed gate."""
+    forecast = None
+    if any(kind.changes_topics for kind in step_kinds(plan)):
+        from logctl.admin.consequences.forecast import TopicForecast
+        from logctl.admin.consequences.topic_reader import TopicReader
+
+        forecast = TopicForecast(TopicReader(session, seen))
+    return assess_from(plan, session, lambda more: seen if wants.covers(more) else observe(session, more), forecast)
 
 
-def _assessed(assess: Assessor, plan: Plan, session: Session) -> Iterator[Consequence]:
-    deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
-    try:
-        yield from assess(plan, session._replace(deadline=deadline))
-    except LogctlError as error:
-        yield unknown(f"some consequences could not be computed: {error.message}")
-    session.deadline.extend(deadline.elapsed_s)
+def assess_from(plan: Plan, session: Session, read: Observe, forecast: TopicForecast | None) -> Plan:
+    """Do the same as `assess` in the cluster that `read` and the forecast show."""
+    plan = with_effects(plan, read, forecast)
+    for kind in step_kinds(plan):
+        if kind.check_steps:
+            plan = kind.check_steps(plan, session, read)
+    return plan
+
+
+def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> Plan:
+    """Return the plan with its effects, and advance the forecast. Raises UsageError for malformed arguments."""
+    before = {change.resource: change.before for change in plan.changes}
+    after = {change.resource: change.after for change in plan.changes}
+    steps, effects = [], []
+    transitions: list[TopicTransition] = []
+    if forecast:
+        forecast.prepare(plan.steps)
+    for number, step in enumerate(plan.steps):
+        with naming_bad_arguments(number):
+            forth = forecast.advance(step) if forecast else []
+            rated, own_effects = _rated(step, StepContext(before, forth, read))
+            if step.undo:
+                back = [*forecast.transitions(step.undo)] if forecast else []
+                rated = rated._replace(undo=_rated(step.undo, StepContext(after, back, read))[0])
+        steps.append(rated)
+        effects += own_effects
+        transitions += forth
+    warnings = tuple(dict.fromkeys((*plan.warnings, *(effect.warning for effect in effects if effect.warning))))
+    return plan._replace(steps=tuple(steps), warnings=warnings, effects=tuple(effects), transitions=tuple(transitions))
+
+
+def _rated(step: _Step, context: StepContext) -> tuple[_Step, list[Effect]]:
+    """Return the step with its risk, and its effects. A machine's or a service's step keeps the planner's risk."""
+    if ruled := _ruled_actions().get(step.action):
+        declared = on_each(ruled.kind, ruled.argument, step.risk, deletes=ruled.is_deletion)
+        return step, list(declared(step.arguments, context))
+    action = find_action(step.action)
+    if action is None or action.effects is None:
+        return step, []
+    effects = list(action.effects(step.arguments, context))
+    return step._replace(risk=max((effect.risk for effect in effects), default=Risk.SAFE)), effects
+
+
+@cache
+def _ruled_actions() -> dict[str, RuledAction]:
+    of_services = (ruled for plugin in plugins() for ruled in plugin.ruled_actions)
+    return {ruled.action: ruled for ruled in (RuledAction("group.read", "group", "group"), *of_services)}

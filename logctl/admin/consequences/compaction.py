@@ -7,11 +7,11 @@ from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.topic_transition import net_transitions
 from logctl.admin.compaction.cleaner_settings import partitions_text
 from logctl.admin.compaction.compaction import compaction_status
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.compaction.superseded import sample_keys
-from logctl.admin.configs.losses import inherited
 from logctl.admin.consequences.readers import GroupPositions, groups_text
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
@@ -36,9 +36,10 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
             for topic, number in step.arguments["places"]:
                 triggered.setdefault(topic, []).append(number)
     changed = {
-        resource.name: after["configs"]
-        for resource, before, after in plan.changes
-        if resource.kind == "topic" and before and after and {_POLICY, _TOMBSTONE_AGE} & {*after.get("configs", ())}
+        transition.after.name: transition
+        for transition in net_transitions(plan.transitions)
+        if transition.is_measurable and any(map(transition.changes, (_POLICY, _TOMBSTONE_AGE)))
+        if "compact" in (transition.after.setting(_POLICY) or "")
     }
     if not (topics := [*triggered, *changed]):
         return
@@ -47,10 +48,9 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
     entities = [Entity("topic", topic) for topic in topics[:_TOPICS_ASSESSED]]
     described = describe_each(cluster, entities, session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE]).answers
     for topic in metadata.topics:
-        configs, edits = described.get(Entity("topic", topic.name), ()), changed.get(topic.name, {})
+        configs = described.get(Entity("topic", topic.name), ())
         present = {config.name: config.value for config in configs if config.value is not None}
-        new = {config.name: edits[config.name] or inherited(config) for config in configs if config.name in edits}
-        settings = present | {name: value for name, value in new.items() if value is not None}
+        settings = present | (changed[topic.name].after.settings if topic.name in changed else {})
         if not present or "compact" not in settings.get(_POLICY, ""):
             continue
         partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]

@@ -7,57 +7,37 @@ from itertools import chain
 from typing import Final
 
 from logctl.admin.changes.config_values import unset_value_term
-from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown
-from logctl.admin.changes.operation import Change, Plan
-from logctl.admin.changes.snapshot import Resource, topics_of
-from logctl.admin.configs.losses import inherited
-from logctl.admin.consequences.compaction import of_compaction
-from logctl.admin.consequences.retention import of_retention
-from logctl.admin.consequences.topics import of_batch_limit, of_write_tolerance
+from logctl.admin.changes.consequence import Consequence, note, notes_only, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState
+from logctl.admin.configs.inheritance import BROKER_SETTINGS, inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.configs import Config, Entity, describe_each
+from logctl.client.admin.configs import Entity, describe_each
 
-_TOPIC_SETTINGS: Final = {
-    "log.retention.ms": "retention.ms",
-    "log.retention.bytes": "retention.bytes",
-    "log.cleanup.policy": "cleanup.policy",
-    "log.cleaner.delete.retention.ms": "delete.retention.ms",
-    "min.insync.replicas": "min.insync.replicas",
-    "message.max.bytes": "max.message.bytes",
-    "unclean.leader.election.enable": "unclean.leader.election.enable",
-}
 _ENTITIES_ASSESSED: Final = 20
-_SOURCES: Final = {"broker": ("topic", "broker"), "all": ("topic", "broker", "all brokers")}
-"""By kind of resource: the sources that win over its settings, and last its own source."""
 
 
 def of_broker_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the topics that inherit each changed setting, then the consequences of the same change on those topics."""
-    settings: dict[str, dict[str, tuple[str | None, str | None]]] = {}
-    for resource, _, after in plan.changes:
-        wanted = (after or {}).get("configs", {}) if resource.kind in _SOURCES else {}
-        for name in filter(wanted.__contains__, _TOPIC_SETTINGS):
-            configs, unread = _inheriting(session, resource, _TOPIC_SETTINGS[name])
-            yield _heirs(resource, name, sorted(configs))
-            if unread:
-                yield unknown(
-                    f"the settings of {listed(unread)} cannot be read; they may inherit {name}", topics=unread
-                )
-            for topic, config in configs.items():
-                new = _without(config, _SOURCES[resource.kind]) if wanted[name] is None else wanted[name]
-                if new != config.value:
-                    settings.setdefault(topic, {})[config.name] = config.value, new
-    changes = tuple(
-        Change(
-            Resource("topic", topic), *({"configs": {n: pair[side] for n, pair in pairs.items()}} for side in (0, 1))
-        )
-        for topic, pairs in sorted(settings.items(), key=lambda item: (item[0].startswith("__"), item[0]))
-    )
-    if changes:
-        for assess in (of_write_tolerance, of_retention, of_compaction, of_batch_limit):
-            yield from assess(plan._replace(changes=changes), session)
+    """Yield the topics that inherit each changed setting of a broker, and the hidden topics that may inherit it."""
+    heirs: dict[tuple[Entity, str], list[TopicState]] = {}
+    for _, topic, source, edited in plan.transitions:
+        for name in sorted(edited) if source.kind != "topic" else ():
+            heirs.setdefault((source, BROKER_SETTINGS[name]), []).append(topic)
+    for (source, name), topics in heirs.items():
+        visible = sorted({topic.name for topic in topics if not topic.is_hidden} - {OTHER_TOPICS})
+        hidden = {topic.name for topic in topics if topic.is_hidden}
+        noun = "visible topic" if hidden else "topic" if visible else "existing topic"
+        named = f"{counted(len(visible), noun)}: {listed(visible, 5)}" if visible else f"no {noun}"
+        yield note("setting-inherited", f"{name} of {source} is inherited by {named}", setting=name, topics=visible)
+        if hidden:
+            names, is_complete = sorted(hidden - {OTHER_TOPICS}), OTHER_TOPICS not in hidden
+            amount = counted(len(names), "topic") if is_complete else "an unknown number of topics"
+            message = f"{name} of {source} may also reach {amount} whose settings this user cannot read"
+            message += f": {listed(names, 5)}" if names else ""
+            advice = "for the effect on all topics, preview the change with a login that may describe their settings"
+            yield warning("hidden-topics", message, advice, setting=name, topics=names, complete=is_complete)
 
 
 @notes_only
@@ -79,34 +59,3 @@ def of_defaults(plan: Plan, session: Session) -> Iterator[Consequence]:
     for term, name, value in sorted(defaults):
         message = f"the {term} of {name} is {readable_value(name, value) or value}"
         yield note("setting-default", message, setting=name, value=value)
-
-
-def _heirs(resource: Resource, name: str, topics: list[str]) -> Consequence:
-    heirs = f"{counted(len(topics), 'topic')}: {listed(topics, 5)}"
-    message = f"{name} of {Entity(*resource)} is inherited by {heirs if topics else 'no existing topic'}"
-    return note("setting-inherited", message, setting=name, topics=topics)
-
-
-def _inheriting(session: Session, resource: Resource, name: str) -> tuple[dict[str, Config], list[str]]:
-    """Return the setting of each topic that takes it from the resource, and the topics that do not report it."""
-    cluster = session.cluster
-    topics, _ = topics_of(cluster, cluster.refresh(session.deadline, None))
-    entities = [
-        Entity("topic", topic.name)
-        for topic in topics.values()
-        if resource.kind == "all" or any(int(resource.name) in partition.replicas for partition in topic.partitions)
-    ]
-    described = describe_each(cluster, entities, session.deadline, [name])
-    winning = _SOURCES[resource.kind][:-1]
-    configs = {
-        entity.name: config
-        for entity, configs in described.answers.items()
-        for config in configs
-        if not config.is_set and not any(layer.source in winning for layer in config.layers)
-    }
-    return configs, sorted(entity.name for entity in described.missing)
-
-
-def _without(config: Config, sources: tuple[str, ...]) -> str | None:
-    """Return the value that applies once these sources no longer set the setting."""
-    return inherited(config._replace(layers=tuple(layer for layer in config.layers if layer.source not in sources)))

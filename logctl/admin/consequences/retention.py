@@ -9,17 +9,20 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
-from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.topic_transition import TopicTransition, net_transitions
 from logctl.admin.configs.losses import (
+    LIMITS,
+    POLICY,
     SHORT_RETENTION_MS,
     bytes_awaiting_writes,
     deleted_bytes,
+    ends_tiering,
     future_loss_text,
-    inherited,
     retention_warnings,
 )
 from logctl.admin.consequences.readers import GroupPositions
@@ -29,7 +32,7 @@ from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.configs import Entity, describe_each, topic_configs
+from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, leaders_of
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.connection.link import NotOffered
@@ -40,8 +43,6 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.tier.names import TOPIC_SWITCH
 
-_LIMITS: Final = ("retention.bytes", "retention.ms")
-_POLICY: Final = "cleanup.policy"
 _TOPICS_ASSESSED: Final = 5
 _LOW_LIMITS: Final = {"retention.ms": SHORT_RETENTION_MS, "retention.bytes": 100 << 20}
 """Below these values, a preview says that new records are deleted too."""
@@ -62,55 +63,37 @@ class _Cut(NamedTuple):
 
 def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter retention deletes now, and the groups that have not read those records."""
-    if plan.risk is not Risk.DESTRUCTIVE:
+    losing = plan.topics_losing_records
+    wanted = _new_limits((transition for transition in plan.transitions if transition.after.name in losing), "")
+    if not (topics := sorted(wanted, key=lambda topic: topic.startswith("__"))):
         return
-    harmless = {resource for step in plan.steps if step.risk is Risk.SAFE for resource in step.about}
-    harmless -= {resource for step in plan.steps if step.risk is not Risk.SAFE for resource in step.about}
-    plan = plan._replace(changes=tuple(change for change in plan.changes if change.resource not in harmless))
-    if any(change.before and change.after for change in plan.changes):
-        with one_reading(session.cluster):
-            connect_ahead(session.cluster)
-            consequences = list(_deletions(plan, session))
-        yield from consequences
-
-
-def _deletions(plan: Plan, session: Session) -> Iterator[Consequence]:
-    wanted = _new_limits(plan, "", session)
-    assessed = list(wanted)[:_TOPICS_ASSESSED]
-    positions = GroupPositions(session, assessed)
-    for topic in assessed:
-        try:
-            yield deletion_by_limits(session, topic, wanted[topic], positions)
-        except LogctlError as error:
-            yield unknown(f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})")
-    if rest := list(wanted)[_TOPICS_ASSESSED:]:
+    consequences, positions = [], GroupPositions(session, topics[:_TOPICS_ASSESSED])
+    with one_reading(session.cluster):
+        connect_ahead(session.cluster)
+        for topic in topics[:_TOPICS_ASSESSED]:
+            try:
+                consequences.append(deletion_by_limits(session, topic, wanted[topic], positions))
+            except LogctlError as error:
+                message = f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})"
+                consequences.append(unknown(message))
+    yield from consequences
+    if rest := topics[_TOPICS_ASSESSED:]:
         yield unknown(f"what the new retention deletes of {listed(rest)} was not estimated", topics=rest)
 
 
 def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for the topics that get a retention limit, and whose policy is only `compact`."""
-    wanted = {
-        resource.name: (after["configs"], before is None)
-        for resource, before, after in plan.changes
-        if resource.kind == "topic" and after
-        if any(
-            str(value := after.get("configs", {}).get(name)).isdecimal()
-            and value != (before or {}).get("configs", {}).get(name)
-            for name in _LIMITS
-        )
-    }
-    existing = [Entity("topic", topic) for topic, (_, is_new) in wanted.items() if not is_new]
-    policies = {topic: configs.get(_POLICY) for topic, (configs, _) in wanted.items()}
-    for entity, described in describe_each(session.cluster, existing, session.deadline, [_POLICY]).answers.items():
-        for config in (config for config in described if config.name == _POLICY):
-            is_unset = _POLICY in wanted[entity.name][0]
-            policies[entity.name] = policies[entity.name] or (inherited(config) if is_unset else config.value)
-    if topics := sorted(topic for topic, policy in policies.items() if policy and "delete" not in policy):
+    if topics := sorted(
+        topic.name
+        for _, topic, _, edited in net_transitions(plan.transitions)
+        if any(topic.own.get(name, "").isdecimal() for name in edited.intersection(LIMITS))
+        if "delete" not in (topic.setting(POLICY) or "delete")
+    ):
         named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
-        message = f"retention.ms and retention.bytes have no effect on {named}: {_POLICY} does not include delete"
-        advice = f"set {_POLICY}=compact,delete to also delete old records, including the latest record of a key"
+        message = f"retention.ms and retention.bytes have no effect on {named}: {POLICY} does not include delete"
+        advice = f"set {POLICY}=compact,delete to also delete old records, including the latest record of a key"
         if any(topic.startswith("_") for topic in topics) or service_topics(session.cluster, topics, session.deadline):
-            advice = f"keep the {_POLICY} of internal topics: brokers and services need the latest record of each key"
+            advice = f"keep the {POLICY} of internal topics: brokers and services need the latest record of each key"
         yield warning("retention-unused", message, advice, topics=topics)
 
 
@@ -118,7 +101,7 @@ def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
 def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter local retention moves off the disks."""
     cluster, deadline = session.cluster, session.deadline
-    wanted = _new_limits(plan, "local.", session)
+    wanted = _new_limits(plan.transitions, "local.")
     if rest := list(wanted)[_TOPICS_ASSESSED:]:
         yield unknown(f"what the new local retention removes of {listed(rest)} was not estimated", topics=rest)
     for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
@@ -141,12 +124,7 @@ def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
 def of_disabled_tiering(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the records that are lost when tiered storage is switched off. Any replica may lead next, so the replica
     with the shortest local log counts."""
-    topics = [
-        resource.name
-        for resource, before, after in plan.changes
-        if resource.kind == "topic" and is_true((before or {}).get("configs", {}).get(TOPIC_SWITCH))
-        if not is_true((after or {}).get("configs", {}).get(TOPIC_SWITCH, "true"))
-    ]
+    topics = [entry.after.name for entry in plan.transitions if entry.is_measurable and ends_tiering(entry)]
     try:
         tiered = list(tier_status(session.cluster, topics, session.deadline).topics.values()) if topics else []
     except LogctlError as error:
@@ -187,31 +165,18 @@ def _remote_loss(tier: TopicTier, positions: GroupPositions) -> Consequence:
     )
 
 
-def _new_limits(plan: Plan, prefix: str, session: Session) -> dict[str, dict[str, int]]:
-    """Return the limits of the topics whose limits or policy the plan changes; inherited values count too."""
-    names = [prefix + name for name in _LIMITS]
-    changes = {
-        Entity("topic", resource.name): changed
-        for resource, before, after in plan.changes
-        if resource.kind in ("topic", "tier") and before and after
-        if (
-            changed := {
-                name: value
-                for name, value in after.get("configs", {}).items()
-                if name in (*names, _POLICY) and value != before.get("configs", {}).get(name)
-            }
-        )
-    }
-    described = describe_each(session.cluster, changes, session.deadline, [*names, _POLICY]).answers
+def _new_limits(transitions: Iterable[TopicTransition], prefix: str) -> dict[str, dict[str, int]]:
+    """Return the lowest limits that take effect in each existing topic, by a new value or a new policy."""
     limits: dict[str, dict[str, int]] = {}
-    for entity, configs in described.items():
-        changed = changes[entity]
-        values = {config.name: inherited(config) if config.name in changed else config.value for config in configs}
-        values |= {name: value for name, value in changed.items() if value is not None}
-        for name in names:
-            applies = "delete" in (values.get(_POLICY) or "delete") and {name, _POLICY} & changed.keys()
-            if applies and (text := values.get(name) or "").isdecimal():
-                limits.setdefault(entity.name, {})[name.removeprefix(prefix)] = int(text)
+    for transition in transitions:
+        topic = transition.after
+        if not transition.is_measurable or "delete" not in topic.settings.get(POLICY, "delete"):
+            continue
+        for name in sorted(LIMITS):
+            limit = topic.number(prefix + name)
+            if limit is not None and limit >= 0 and any(map(transition.changes, (prefix + name, POLICY))):
+                own = limits.setdefault(topic.name, {})
+                own[name] = min(limit, own.get(name, limit))
     return limits
 
 
@@ -233,7 +198,7 @@ def deletion_by_limits(
         raise LogctlError("the brokers do not report the size of the records in remote storage")
     whole = {place: size_bytes + (remote[place] or 0) for place, size_bytes in sizes.items()}
     # Compaction leaves offsets without records, also between the log start offset and the first record.
-    is_compacted = "compact" in settings.get(_POLICY, "")
+    is_compacted = "compact" in settings.get(POLICY, "")
     starts = list_offsets(cluster, dict.fromkeys(sizes, 0), False, deadline) if is_compacted else {}
     cuts = _cuts(cluster, segment_bytes, limits, whole if has_sizes else dict.fromkeys(sizes, 1), starts, deadline)
     records = sum(cut.offset - cut.first for cut in cuts.values())
@@ -343,5 +308,5 @@ def _remote_parts(
 
 
 def _settings(cluster: Cluster, topic: str, deadline: Deadline) -> dict[str, str]:
-    described, _ = topic_configs(cluster, [topic], deadline, [_POLICY, TOPIC_SWITCH, "segment.bytes"])
+    described, _ = topic_configs(cluster, [topic], deadline, [POLICY, TOPIC_SWITCH, "segment.bytes"])
     return {entry.name: entry.value for entry in described.get(topic, ()) if entry.value is not None}

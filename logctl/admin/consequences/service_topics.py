@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
-from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.topics import JOURNAL_TOPIC
@@ -34,14 +34,7 @@ def of_application_topics(plan: Plan, session: Session) -> Iterator[Consequence]
     """Yield a warning for each topic of a Kafka Streams application that gets partitions, and for each changelog that
     may lose records. A deletion names the application in `of_deleted_topics`."""
     grown = {step.arguments["name"] for step in plan.steps if step.action == "topic.add_partitions"}
-    cut = {topic for step in plan.steps if step.action == "log.trim" for topic, *_ in step.arguments["cuts"]}
-    if plan.risk >= Risk.DESTRUCTIVE:
-        cut |= {
-            resource.name
-            for resource, before, after in plan.changes
-            if resource.kind == "topic" and before is not None and after is not None
-            if any(name.startswith(("retention.", _POLICY)) for name in after.get("configs") or {})
-        }
+    cut = plan.topics_losing_records - {step.arguments["name"] for step in plan.steps if step.action == "topic.delete"}
     internal = application_topics(session.cluster, grown | cut, session.deadline)
     for topic, owner in sorted(internal.items()):
         if topic in grown or owner.role == CHANGELOG:

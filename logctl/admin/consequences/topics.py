@@ -3,49 +3,37 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Change, Plan
-from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.changes.topic_transition import net_transitions
 from logctl.admin.compaction.superseded import sample_keys
-from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.topics.min_isr import tolerance_text
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.description import Support, Trait, description_of
 
 _MIN_ISR: Final = "min.insync.replicas"
-_MAX_BATCH: Final = "max.message.bytes"
-_DEFAULT_FACTOR: Final = "default.replication.factor"
+_BATCH_LIMITS: Final = ("max.message.bytes", "segment.bytes")
+"""Brokers refuse a batch that is larger than either setting."""
 _TOPICS_SAMPLED: Final = 3
-_RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
-_DEFAULTS: Final = (
-    "num.partitions",
-    _DEFAULT_FACTOR,
-    "log.cleanup.policy",
-    "log.retention.bytes",
-    *_RETENTION_UNITS_MS,
-)
 
 
 def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield how many brokers may fail before writes stop, for new topics and for a new min.insync.replicas. Topics
     with the same numbers share a consequence."""
-    topic_changes = [change for change in plan.changes if change.resource.kind == "topic" and change.after is not None]
-    created = [change for change in _created_topics(plan) if change.after is not None]
-    altered = [change for change in topic_changes if change.before is not None and _MIN_ISR in _configs(change)]
     moved = {topic for step in plan.steps for topic in step.arguments.get("factor_topics", ())}
-    altered = [change for change in altered if change.resource.name not in moved]  # the move reports both numbers
-    if not (created or altered) or description_of(session.cluster, session.deadline).topic_setting(_MIN_ISR).obstacle:
+    by_numbers: dict[tuple[int, int, bool], list[str]] = {}
+    for _, topic, _, edited in net_transitions(plan.transitions):
+        is_due = (topic.is_new or _MIN_ISR in edited) and topic.name not in moved  # the move reports both numbers
+        if is_due and topic.replication_factor and (minimum := topic.number(_MIN_ISR)):
+            by_numbers.setdefault((topic.replication_factor, minimum, topic.is_new), []).append(topic.name)
+    if not by_numbers or description_of(session.cluster, session.deadline).topic_setting(_MIN_ISR).obstacle:
         return
-    by_numbers: dict[tuple[int, int], list[str]] = {}
-    for topic, factor, minimum in (*_of_new_topics(created, session), *_of_altered_topics(altered, session)):
-        by_numbers.setdefault((factor, minimum), []).append(topic)
-    for (factor, minimum), topics in by_numbers.items():
+    for (factor, minimum, created), topics in by_numbers.items():
         is_harmful = minimum > factor or factor == minimum > 1
         brokers = len(session.cluster.brokers)
         if created and factor > brokers and description_of(session.cluster, session.deadline).is_standard:
@@ -81,19 +69,10 @@ def of_unsupported_settings(plan: Plan, session: Session) -> Iterator[Consequenc
 @notes_only
 def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what new topics get from the plan and from the brokers' defaults. Equal topics share a consequence."""
-    created = _created_topics(plan)
-    defaults = broker_defaults(session, _DEFAULTS) if created else {}
     by_shape: dict[tuple[Any, ...], list[str]] = {}
-    for change in created:
-        after, configs = change.after or {}, _configs(change)
-        shape = (
-            _number(after.get("partitions") or defaults.get("num.partitions")),
-            _number(after.get("replication_factor") or defaults.get(_DEFAULT_FACTOR)),
-            configs.get("cleanup.policy") or defaults.get("log.cleanup.policy"),
-            _number(configs.get("retention.ms") or _default_retention_ms(defaults)),
-            _number(configs.get("retention.bytes") or defaults.get("log.retention.bytes")),
-        )
-        by_shape.setdefault(shape, []).append(change.resource.name)
+    for topic in (transition.after for transition in net_transitions(plan.transitions) if transition.after.is_new):
+        kept = topic.setting("cleanup.policy"), topic.number("retention.ms"), topic.number("retention.bytes")
+        by_shape.setdefault((topic.partitions or None, topic.replication_factor or None, *kept), []).append(topic.name)
     for (partitions, factor, policy, retention_ms, retention_bytes), topics in by_shape.items():
         parts = [counted(count, noun) for count, noun in ((partitions, "partition"), (factor, "replica")) if count]
         if parts := parts + _kept_records(policy, retention_ms, retention_bytes):
@@ -105,21 +84,6 @@ def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
             )  # fmt: skip
 
 
-def _created_topics(plan: Plan) -> list[Change]:
-    """Return the changes that create topics. A restored topic has interim settings at first, so its final state is
-    taken from the restore's step."""
-    restored = {
-        step.arguments["topic"]["name"]: step.arguments["topic"]
-        for step in plan.steps
-        if "interim_configs" in step.arguments
-    }
-    return [
-        change._replace(after=restored.get(change.resource.name, change.after))
-        for change in plan.changes
-        if change.resource.kind == "topic" and change.before is None
-    ]
-
-
 def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes: int | None) -> list[str]:
     if policy is None or retention_ms is None:
         return []
@@ -127,23 +91,6 @@ def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes:
     limits += [f"up to {size_text(retention_bytes)} a partition"] if (retention_bytes or -1) > 0 else []
     span = " or ".join(limits if "delete" in policy else ()) or "forever"
     return [f"keeps {'the newest record of each key' if 'compact' in policy else 'records'} {span}"]
-
-
-def _number(value: object) -> int | None:
-    return int(str(value)) if str(value).removeprefix("-").isdecimal() else None
-
-
-def _default_retention_ms(defaults: Mapping[str, str | None]) -> int | None:
-    spans = ((_number(defaults.get(name)), unit_ms) for name, unit_ms in _RETENTION_UNITS_MS.items())
-    return next((max(-1, span * unit_ms) for span, unit_ms in spans if span is not None), None)
-
-
-def broker_defaults(session: Session, names: Sequence[str]) -> dict[str, str | None]:
-    """Return these settings of a broker; none where the user may not read them."""
-    cluster = session.cluster
-    broker = Entity("broker", str(min(cluster.brokers or cluster.refresh(session.deadline, ()).brokers)))
-    described = describe_each(cluster, [broker], session.deadline, names)
-    return {config.name: config.value for config in described.answers.get(broker, ())}
 
 
 @notes_only
@@ -164,20 +111,13 @@ def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 def of_batch_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield a warning for each topic with a recent batch that a lower max.message.bytes would refuse."""
-    wanted = {
-        Entity(*change.resource): _configs(change)[_MAX_BATCH]
-        for change in plan.changes
-        if change.resource.kind == "topic" and change.before is not None and _MAX_BATCH in _configs(change)
-    }
-    described = describe_each(session.cluster, wanted, session.deadline, [_MAX_BATCH]).answers
-    limits = {
-        entity.name: limit_bytes
-        for entity in wanted
-        for config in described.get(entity, ())
-        if config.name == _MAX_BATCH and (limit_bytes := _number(wanted[entity] or inherited(config))) is not None
-        if limit_bytes < (_number(config.value) or 0)
-    }
+    """Yield a warning for each topic with a recent batch that a lower limit would refuse."""
+    limits: dict[str, int] = {}
+    for before, after, _, edited in (transition for transition in plan.transitions if transition.is_measurable):
+        for name in edited.intersection(_BATCH_LIMITS):
+            limit_bytes = after.number(name)
+            if before and limit_bytes is not None and limit_bytes < (before.number(name) or math.inf):
+                limits[after.name] = min(limit_bytes, limits.get(after.name, limit_bytes))
     if not limits:
         return
     from logctl.admin.topics.recent_batches import largest_batches  # loads the compression codecs
@@ -211,28 +151,3 @@ def _described(factor: int, minimum: int) -> str:
 
 def _configs(change: Change) -> dict[str, str | None]:
     return dict((change.after or {}).get("configs") or {})
-
-
-def _of_new_topics(changes: list[Change], session: Session) -> Iterator[tuple[str, int, int]]:
-    """Yield topic, replication factor and min.insync.replicas, where the plan or a broker's defaults give them."""
-    if not changes:
-        return
-    defaults = broker_defaults(session, (_MIN_ISR, _DEFAULT_FACTOR))
-    for change in changes:
-        factor = (change.after or {}).get("replication_factor", defaults.get(_DEFAULT_FACTOR))
-        minimum = _configs(change).get(_MIN_ISR, defaults.get(_MIN_ISR))
-        if str(factor).isdecimal() and str(minimum).isdecimal():
-            yield change.resource.name, int(str(factor)), int(str(minimum))
-
-
-def _of_altered_topics(changes: list[Change], session: Session) -> Iterator[tuple[str, int, int]]:
-    if not changes:
-        return
-    cluster, names = session.cluster, [change.resource.name for change in changes]
-    topics = observe(session, SnapshotRequest(tuple(names))).topics
-    described = describe_each(cluster, [Entity("topic", name) for name in names], session.deadline, [_MIN_ISR])
-    for name, change in zip(names, changes, strict=True):
-        configs: list[Config] = described.answers.get(Entity("topic", name), [])
-        minimum = _configs(change)[_MIN_ISR] or next(map(inherited, configs), None)
-        if name in topics and topics[name].replication_factor and str(minimum).isdecimal():
-            yield name, topics[name].replication_factor, int(str(minimum))

@@ -7,10 +7,12 @@ offsets can be undone by the same action: with the offset before, or None where 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import Effect, StepContext, on_each
+from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
@@ -73,7 +75,18 @@ def _state(group: Group, topics: StoredOffsets) -> dict[str, Any]:
 # -- the actions -------------------------------------------------------------------------------------------------------
 
 
-@action("group.set_offsets")
+def _offset_effects(arguments: SetOffsetsArguments, context: StepContext) -> Iterator[Effect]:
+    """Yield the effect on the group. The return of a deleted group, whose step has the group's type, is harmless."""
+    group = Resource("group", arguments["group"])
+    if any(offset is None for *_, offset in arguments["offsets"]):
+        yield Effect(Risk.DESTRUCTIVE, resource=group, deletes=True)
+    elif context.before.get(group, {}) is not None:
+        yield Effect(Risk.DISRUPTIVE, resource=group)
+    elif not arguments.get("type"):
+        yield Effect(Risk.DISRUPTIVE)
+
+
+@action("group.set_offsets", _offset_effects)
 def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> dict[Any, Any]:
     """Set a group's offsets, and delete those that are None. For `remove_members`, see `live_reset.py`. Kafka has no
     dry run for these requests."""
@@ -98,7 +111,7 @@ def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> 
     return {Resource("group", group): error}
 
 
-@action("group.delete")
+@action("group.delete", on_each("group", "group", Risk.DESTRUCTIVE, deletes=True))
 def delete(session: Session, arguments: GroupArguments, dry: bool) -> dict[Any, Any]:
     """Delete the group. Kafka has no dry run for this request."""
     if dry:

@@ -16,6 +16,7 @@ GROUP_KIND: Final = ResourceKind(
     check_aim=check_offsets,
     check_undo=refuse_late_undo,
     shown_by="group describe",
+    undo_restores_data=True,
     not_restored=("type",),
     contested_by="still-committing",
 )

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -145,7 +146,7 @@ def _is_called(member: Member, name: str) -> bool:
     return name in (member.member_id, member.instance_id, member.client_id)
 
 
-@action("member.remove")
+@action("member.remove", on_each("group", "group", Risk.DISRUPTIVE))
 def remove(session: Session, arguments: RemoveMemberArguments, dry: bool) -> dict[Any, Any]:
     """Remove a member from its group. Kafka has no dry run for this request."""
     if dry:

@@ -6,10 +6,10 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions
+from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions, growth_effects
 
 
-@action("topic.add_partitions")
+@action("topic.add_partitions", growth_effects)
 def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:
     """Add partitions, and start the topic's groups there. A plan of an earlier release changes no group."""
     if "start_groups" not in arguments:

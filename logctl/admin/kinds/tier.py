@@ -10,6 +10,7 @@ TIER_KIND: Final = ResourceKind(
     "tier",
     actions=(configure,),
     observe=observe_tiers,
+    changes_topics=True,
     consequences=(of_retention, of_local_retention),
     shown_by="tier status",
 )

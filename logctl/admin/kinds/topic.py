@@ -23,6 +23,7 @@ from logctl.admin.topics.recreation import check_deleted_topics
 TOPIC_KIND: Final = ResourceKind(
     "topic",
     actions=(create, grow, delete),
+    changes_topics=True,
     consequences=(
         of_new_partitions,
         of_service_topics,

@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
@@ -126,7 +127,7 @@ def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 
 
-@action("move.cancel")
+@action("move.cancel", always(Risk.DISRUPTIVE))
 def cancel(session: Session, arguments: CancelArguments, dry: bool) -> Outcomes:
     """The action of a CancelMoves's step. Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, TypedDict
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
@@ -191,7 +192,7 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     return seen
 
 
-@action("replica-dir.move")
+@action("replica-dir.move", always(Risk.DISRUPTIVE))
 def move_to_log_dirs(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterReplicaLogDirs", session.deadline)

@@ -25,8 +25,11 @@ from typing import Final
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.journal import entry_time
+from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
@@ -55,7 +58,15 @@ _DELETION_DELAY_S: Final = 120.0
 """Twice the default of log.segment.delete.delay.ms."""
 
 
-@action("replicas.move")
+def _move_effects(arguments: MoveArguments, context: StepContext) -> Iterator[Effect]:
+    """Yield the disruption, and each topic in which a partition is left with fewer replicas."""
+    yield Effect(Risk.DISRUPTIVE)
+    for before, after, *_ in context.transitions:
+        if before and any(len(after.replicas[number]) < len(old) for number, old in before.replicas.items()):
+            yield Effect(Risk.DISRUPTIVE, resource=Resource("topic", after.name))
+
+
+@action("replicas.move", _move_effects)
 def move_replicas(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)

@@ -16,7 +16,6 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.playbooks.model import ChangeStep
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
-from logctl.admin.rules.affected import affected_by_step
 from logctl.common.errors import StalePlan
 
 _HARMFUL_DISRUPTIONS: Final = ("group.set_offsets", "acl.revoke", "topic.add_partitions", "user.set")
@@ -42,7 +41,7 @@ class ConfirmedWork:
         command_text = shown(command)
         for step in filter(_is_harmful, plan.steps):
             self._steps.add(_identity(step))
-            self._resources.setdefault((command_text, step.action), set()).update(_resource_names(step))
+            self._resources.setdefault((command_text, step.action), set()).update(_resource_names(plan, step))
 
     def unplanned(self, command: ChangeStep, plan: Plan) -> list[str]:
         """Return the sentences of the plan's harmful steps that were not confirmed."""
@@ -51,7 +50,7 @@ class ConfirmedWork:
         sentences = []
         for step in filter(_is_harmful, plan.steps):
             confirmed = self._resources.get((command_text, step.action), named)
-            if _identity(step) not in self._steps and (confirmed is None or _resource_names(step) - confirmed):
+            if _identity(step) not in self._steps and (confirmed is None or _resource_names(plan, step) - confirmed):
                 sentences.append(step.sentence)
         return sentences
 
@@ -75,8 +74,9 @@ def _identity(step: Step) -> str:
     return shown([step.action, step.arguments])
 
 
-def _resource_names(step: Step) -> set[str]:
-    return set(step.trimmed_topics) or {resource.name for resource in step.about or affected_by_step(step)}
+def _resource_names(plan: Plan, step: Step) -> set[str]:
+    resources = step.about or [effect.resource for effect in plan.effects if effect.resource]
+    return set(step.trimmed_topics) or {resource.name for resource in resources}
 
 
 def _argument_names(command: ChangeStep) -> set[str]:

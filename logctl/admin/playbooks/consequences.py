@@ -11,13 +11,13 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, unknown
-from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.operation import Change, Plan, Step, overlaid
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.admin.consequences.assessment import consequences_of
 from logctl.admin.consequences.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
+from logctl.admin.consequences.estimates import consequences_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
-from logctl.admin.playbooks.projection import Projection, joined
+from logctl.admin.playbooks.projection import can_affect
 from logctl.admin.users.consequences import of_users
 from logctl.common.errors import LogctlError
 
@@ -29,7 +29,7 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
     """Return the plan with the consequences of its steps; of very many steps, those of the riskiest."""
     changing = [step for step in planned.steps if step.plan is not None and step.plan.steps]
     chosen = {id(step) for step in sorted(changing, key=lambda step: -step.risk)[:_STEPS_ASSESSED]}
-    earlier, new_topics, known = Projection(), dict[Resource, State](), list[Consequence]()
+    new_topics, known = dict[Resource, State](), list[Consequence]()
     steps: list[PlannedStep] = []
     is_limit_named = False
     earlier_changes: list[Change] = []
@@ -44,14 +44,13 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
             assessed = _without_removed_leftovers(assessed, plan, earlier_steps, session)
             consequences = [entry for entry in assessed if entry not in known]
             known += consequences
-            if consequences and _builds_on(earlier, plan, new_topics):
+            if consequences and _builds_on(earlier_changes, plan, new_topics):
                 consequences.append(unknown("the figures are those of the cluster now, before the earlier steps"))
             plan = plan._replace(consequences=tuple(consequences))
         elif not is_limit_named:
             is_limit_named = True
             message = f"only the {_STEPS_ASSESSED} riskiest of {len(changing):,} steps were assessed"
             plan = plan._replace(consequences=(unknown(message),))
-        earlier.add(plan)
         earlier_changes += changes
         earlier_steps += plan.steps
         steps.append(step._replace(plan=plan))
@@ -89,10 +88,10 @@ def _on_new_topic(change: Change, new_topics: dict[Resource, State]) -> Change:
     if after is None:
         new_topics.pop(resource, None)
         return change
-    new_topics[resource] = joined(new_topics.get(resource) or {}, after)
+    new_topics[resource] = overlaid(new_topics.get(resource), after)
     return Change(resource, None, new_topics[resource])
 
 
-def _builds_on(earlier: Projection, plan: Plan, new_topics: dict[Resource, State]) -> bool:
+def _builds_on(earlier: list[Change], plan: Plan, new_topics: dict[Resource, State]) -> bool:
     is_all_new = all(change.resource in new_topics for change in plan.changes)
-    return bool(earlier) and not is_all_new and earlier.affects(plan.wants)
+    return bool(earlier) and not is_all_new and can_affect([change.resource for change in earlier], plan.wants)

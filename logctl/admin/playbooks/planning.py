@@ -10,17 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import accumulate
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.executor import validate_plan
-from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved
+from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved, merge_plans
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
-from logctl.admin.configs.losses import inherited
-from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
 from logctl.admin.expressions.shapes import shape_of_entries
@@ -44,13 +40,13 @@ from logctl.admin.playbooks.model import (
     only_reports,
     skipped_value,
 )
-from logctl.admin.playbooks.projection import Projection
+from logctl.admin.playbooks.projection import Projection, can_affect
 from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
-from logctl.admin.runner import checked_steps, with_saved_deletions
+from logctl.admin.runner import with_saved_deletions
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import matches
 
@@ -119,14 +115,11 @@ class PlaybookPlan(NamedTuple):
     def whole(self, verb: str = "run") -> Plan:
         """All changes as one plan, which the context's guard decides about."""
         plans = [one.plan for one in self.steps if one.plan is not None]
-        steps = [step for plan in plans for step in plan.steps]
-        steps += [Step("playbook", one.title, {}, one.risk) for one in self.steps if one.state in (LATER, REMOTE)]
-        changes = tuple(change for plan in plans for change in plan.changes)
-        title = f"{verb} playbook {self.playbook.name}"
-        whole = Plan(title, changes, tuple(steps), (), self.warnings, self.cluster_id, consequences=self.consequences)
-        return whole._replace(
-            is_taken_over=self.is_taken_over, stage_ends=tuple(accumulate(len(plan.steps) for plan in plans))
-        )
+        later = (Step("playbook", one.title, {}, one.risk) for one in self.steps if one.state in (LATER, REMOTE))
+        parts = (*plans, Plan("", steps=tuple(later)))
+        merged = merge_plans(f"{verb} playbook {self.playbook.name}", parts)
+        whole = Plan(merged.title, merged.changes, merged.steps, warnings=self.warnings, cluster_id=self.cluster_id)
+        return whole._replace(consequences=self.consequences, is_taken_over=self.is_taken_over, stages=tuple(plans))
 
 
 class PlaybookPlanner:
@@ -138,7 +131,7 @@ class PlaybookPlanner:
         self._record = record
         self._nodes = nodes
         self._playbook: Playbook
-        self.projection = Projection()
+        self.projection = Projection(session)
         self._unforeseen = ""
         """The key of the last step so far whose effect on the cluster is not projected."""
         self._projected = ""
@@ -168,27 +161,12 @@ class PlaybookPlanner:
             operation = operation.resolve(self._session)
             operation.check()
         wants = operation.wants()
-        snapshot = observe(self._session, wants)
-        plan = operation.plan(self.projection.onto(self._with_new_topics(snapshot, wants), wants))
-        plan = checked_steps(plan, self._session, lambda more: self.projection.onto(observe(self._session, more), more))
-        if validates and not self._unforeseen and not (self._projected and self.projection.affects(wants)):
+        plan = self.projection.assess(operation.plan(self.projection.observe(wants)))
+        if validates and not self._unforeseen and not (self._projected and can_affect(self.projection.after, wants)):
             doubts = validate_plan(plan, self._session)
             plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))
         self.projection.add(plan)
         return with_saved_deletions(plan, self._session)
-
-    def _with_new_topics(self, snapshot: Snapshot, wants: SnapshotRequest) -> Snapshot:
-        """The snapshot with the settings of topics that an earlier step will create: what every new topic inherits."""
-        new = [one for one in wants.settings if one not in snapshot.settings and self.projection.creates(one)]
-        if not new:
-            return snapshot
-        known = observe(self._session, SnapshotRequest(resources=(OF_TOPICS,)))
-        settings = tuple(
-            one._replace(value=inherited(one) if one.is_set else one.value, is_set=False)
-            for one in settings_known(known, OF_TOPICS)
-        )
-        types = {**{one.name: one.type for one in settings}, **snapshot.types}
-        return snapshot._replace(settings={**snapshot.settings, **dict.fromkeys(new, settings)}, types=types)
 
     # -- steps ---------------------------------------------------------------------------------------------------------
 
@@ -370,7 +348,9 @@ class PlaybookPlanner:
         """Why the refusal of a change is not final; empty if it is."""
         if self._session.deadline.cancelled:
             return ()
-        if self._projected and (isinstance(operation, Unresolved) or self.projection.affects(operation.wants())):
+        if self._projected and (
+            isinstance(operation, Unresolved) or can_affect(self.projection.after, operation.wants())
+        ):
             return (_depends(self._unforeseen or self._projected, key),)  # the error may describe the projection
         at_present = f"at present the playbook step would be refused: {error.message}"
         if self._unforeseen:

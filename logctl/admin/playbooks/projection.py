@@ -1,152 +1,134 @@
-"""The cluster as it will be after the steps that are planned so far: what is observed, with their changes in it.
+"""Shows a playbook's later steps the cluster as its earlier steps will leave it.
 
-A playbook is planned as a whole without touching anything. Each step is planned against a snapshot of the cluster in
-which the `after` of every earlier change stands in place of what is there now. A change tells only what it decides: the
+Topics and their settings come from the forecast, and every other resource from the `after` of its last change. The
 cluster chooses the brokers of new partitions, so the projection assumes a round-robin placement for them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from logctl.admin.changes.operation import Change, Plan
-from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, SnapshotRequest, State, Topic
-from logctl.admin.topics.partitions import parse_place
-from logctl.client.admin.configs import Config, Entity
-
-_NO_ID: Final = bytes(16)
+from logctl.admin.changes.operation import Plan, overlaid
+from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, SnapshotRequest, State, Topic, observe
+from logctl.admin.changes.topic_transition import TopicState
+from logctl.admin.configs.inheritance import inherited
+from logctl.admin.consequences.assessment import assess_from
+from logctl.admin.consequences.forecast import TopicForecast
+from logctl.admin.consequences.topic_reader import TopicReader
+from logctl.admin.contexts.session import Session
+from logctl.client.admin.configs import Config, Entity, Layer
+from logctl.wire.primitives import ZERO_UUID
 
 
 class Projection:
     """The changes planned so far."""
 
-    def __init__(self) -> None:
-        self._after: dict[Resource, State] = {}
-        self.grown_topics: set[str] = set()
-        """The topics that will be created or get more partitions."""
+    def __init__(self, session: Session, reader: TopicReader | None = None) -> None:
+        self._session, self._forecast = session, TopicForecast(reader or TopicReader(session), complete=True)
+        self.after: dict[Resource, State] = {}
 
     def __bool__(self) -> bool:
-        return bool(self._after)
+        return bool(self.after)
+
+    @property
+    def grown_topics(self) -> set[str]:
+        """The topics with partitions that the cluster has yet to place."""
+        topics = filter(None, self._forecast.changed.values())
+        return {topic.name for topic in topics if topic.is_new or len(topic.replicas) < topic.partitions}
+
+    def assess(self, plan: Plan) -> Plan:
+        """Return the assessed plan, without adding the plan."""
+        return assess_from(plan, self._session, self.observe, self._forecast.branch())
 
     def add(self, plan: Plan) -> None:
         """Take in what a plan will have done."""
-        for change in plan.changes:
-            self._after[change.resource] = self._merged(change)
+        self._forecast.prepare(plan.steps)
         for step in plan.steps:
-            if step.action in ("topic.create", "topic.add_partitions"):
-                self.grown_topics.add(step.arguments["name"])
-            if step.action == "tier.configure":  # its change has the effect of the topic's settings, not the settings
-                topic = Resource("topic", step.arguments["name"])
-                self._after[topic] = self._merged(Change(topic, {}, {"configs": dict(step.arguments["changes"])}))
+            self._forecast.advance(step)
+        for resource, _, after in plan.changes:
+            self.after[resource] = overlaid(self.after.get(resource), after)
 
-    def creates(self, entity: Entity) -> bool:
-        """Is it a topic that a step will have changed or created?"""
-        return entity.kind == "topic" and self._after.get(Resource(*entity)) is not None
-
-    def affects(self, wants: SnapshotRequest) -> bool:
-        """Whether the changes can matter to an operation. Only changes of other topics are known not to."""
-        if wants.topics is None or wants.resources or any(resource.kind != "topic" for resource in self._after):
-            return True
-        named = {*wants.topics, *(entity.name for entity in wants.settings)}
-        return not self._after or any(resource.name in named for resource in self._after)
-
-    def _merged(self, change: Change) -> State:
-        before = self._after.get(change.resource)
-        if change.after is None or before is None:
-            return change.after
-        return joined(before, change.after)
-
-    def onto(self, snapshot: Snapshot, wants: SnapshotRequest) -> Snapshot:
-        """The snapshot with these changes in it, as far as `wants` asks for them."""
-        if not self._after:
+    def observe(self, wants: SnapshotRequest) -> Snapshot:
+        """Read the cluster, and return the snapshot with the changes in it."""
+        snapshot = observe(self._session, wants)
+        if not self.after:
             return snapshot
         topics = self.topics(snapshot.topics, snapshot.brokers, wants.topics)
-        states = {one: _state(seen, one, self._after) for one, seen in snapshot.states.items()}
+        entities = (entity for entity in wants.settings if entity in snapshot.settings or self._new_topic(entity))
+        changed = snapshot.states.keys() & self.after.keys()
+        states = {resource: overlaid(snapshot.states[resource], self.after[resource]) for resource in changed}
         return snapshot._replace(
             topics=topics,
             names=tuple(dict.fromkeys((*snapshot.names, *topics))) if snapshot.names else (),
             brokers={node: snapshot.brokers[node] for node in self._remaining(snapshot.brokers)},
-            settings={entity: self.settings(entity, seen) for entity, seen in snapshot.settings.items()},
-            states=states,
+            settings={entity: self.settings(entity, snapshot.settings.get(entity, ())) for entity in entities},
+            states={**snapshot.states, **states},
         )
 
     def _remaining(self, brokers: Iterable[int]) -> list[int]:
-        gone = {int(one.name) for one, after in self._after.items() if one.kind == "broker" and after is None}
-        return [broker for broker in brokers if broker not in gone]
+        return [broker for broker in brokers if self.after.get(Resource("broker", str(broker)), {}) is not None]
+
+    def _new_topic(self, entity: Entity) -> bool:
+        topic = self._forecast.changed.get(entity.name)
+        return entity.kind == "topic" and topic is not None and topic.is_new
 
     def topics(
-        self, seen: Mapping[str, Topic], brokers: Iterable[int], only: Iterable[str] | None = None
+        self, seen: Mapping[str, Topic], brokers: Iterable[int], only: Collection[str] | None = None
     ) -> dict[str, Topic]:
-        """The topics as they will be. `only`: no others than these are asked for."""
-        found, remaining = dict(seen), sorted(self._remaining(brokers))
-        wanted = None if only is None else set(only)
-        for resource, after in self._after.items():
-            if resource.kind == "topic" and (wanted is None or resource.name in wanted):
-                if after is None:
-                    found.pop(resource.name, None)
-                else:
-                    found[resource.name] = _changed(resource.name, found.get(resource.name), after, remaining)
-        for resource, after in self._after.items():
-            if resource.kind in ("replicas", "partition") and after is not None:
-                name, number = parse_place(resource.name)
-                if name in found:
-                    found[name] = _moved(found[name], number, after)
-        return found
+        """Return the topics as they will be. `only`: no other new topics than these are asked for."""
+        topics, remaining = dict(seen), sorted(self._remaining(brokers))
+        for name, state in self._forecast.changed.items():
+            if state is None:
+                topics.pop(name, None)
+            elif state.is_new and (only is None or name in only):
+                topics[name] = _shaped(Topic(name, ZERO_UUID, False, ()), state, remaining)
+            elif name in topics:
+                topics[name] = _shaped(topics[name], state, remaining)
+        for name in topics.keys() & {name.partition(":")[0] for kind, name in self.after if kind == "partition"}:
+            elected = (self._elected(name, partition) for partition in topics[name].partitions)
+            topics[name] = topics[name]._replace(partitions=tuple(elected))
+        return topics
+
+    def _elected(self, topic: str, partition: Partition) -> Partition:
+        leader = (self.after.get(Resource("partition", f"{topic}:{partition.number}")) or {}).get("leader")
+        return partition._replace(leader=leader) if leader in partition.replicas else partition
 
     def settings(self, entity: Entity, seen: Iterable[Config]) -> tuple[Config, ...]:
         """Return the settings of a topic, broker or group as they will be."""
-        after = (self._after.get(Resource(*entity)) or {}).get("configs", {})
-        return tuple(_set(one, after[one.name]) if one.name in after else one for one in seen)
+        configs = {config.name: config for config in seen}
+        edits = (self.after.get(Resource(*entity)) or {}).get("configs", {})
+        if entity.kind == "topic" and (topic := self._forecast.changed.get(entity.name)):
+            edits = {name: topic.own.get(name) for name in (*configs, *topic.settings)}
+            defaults = topic.inherited
+        else:
+            defaults = {}
+        for name, value in edits.items():
+            config = configs.get(name) or Config(name, None, "default", False, False, False, "unknown", None, ())
+            below = Layer(name, defaults.get(name) or inherited(config), "default")
+            layers = (below,) if value is None else (Layer(name, str(value), entity.kind), below)
+            configs[name] = config._replace(
+                value=layers[0].value, source=layers[0].source, is_set=value is not None, layers=layers
+            )
+        return tuple(configs.values())
 
 
-def joined(one: Mapping[str, Any], other: Mapping[str, Any]) -> dict[str, Any]:
-    """Both states in one; what both have is as the other has it."""
-    both = dict(one)
-    for key, value in other.items():
-        has = both.get(key)
-        both[key] = joined(has, value) if isinstance(has, Mapping) and isinstance(value, Mapping) else value
-    return both
+def can_affect(changed: Collection[Resource], wants: SnapshotRequest) -> bool:
+    """Return whether changes of these resources can matter to an operation. Only other topics are known not to."""
+    if wants.topics is None or wants.resources or any(resource.kind != "topic" for resource in changed):
+        return True
+    named = {*wants.topics, *(entity.name for entity in wants.settings)}
+    return not changed or any(resource.name in named for resource in changed)
 
 
-def _state(seen: State, resource: Resource, after: Mapping[Resource, State]) -> State:
-    if resource not in after:
-        return seen
-    wanted = after[resource]
-    return wanted if wanted is None or seen is None else joined(seen, wanted)
-
-
-def _changed(name: str, topic: Topic | None, after: Mapping[str, Any], brokers: Sequence[int]) -> Topic:
-    """The topic with the counts and settings of `after`; new partitions without an assignment go to `brokers`."""
-    if topic is None:
-        topic = Topic(name, _NO_ID, False, (), {})
-    placed = after.get("assignment", {})
-    factor = after.get("replication_factor") or topic.replication_factor or 1
-    count = max(after.get("partitions") or 1, len(topic.partitions))
-    new = []
-    for number in range(len(topic.partitions), count):
-        assumed = [brokers[(number + index) % len(brokers)] for index in range(min(factor, len(brokers)))]
-        replicas = tuple(placed.get(str(number)) or assumed)
-        new.append(Partition(number, replicas[0] if replicas else None, 0, replicas, replicas, ()))
-    configs = {**(topic.configs or {}), **after.get("configs", {})}
-    kept = {key: value for key, value in configs.items() if value is not None}
-    return topic._replace(partitions=(*topic.partitions, *new), configs=kept)
-
-
-def _moved(topic: Topic, number: int, after: Mapping[str, Any]) -> Topic:
-    """The topic with one partition on other brokers, or led by another."""
-    partitions = list(topic.partitions)
-    for at, one in enumerate(partitions):
-        if one.number == number:
-            wanted = after.get("brokers", one.replicas)
-            kept = tuple(broker for broker in one.replicas if broker in wanted)
-            replicas = (*kept, *(broker for broker in wanted if broker not in kept))
-            leader = after.get("leader", one.leader if one.leader in replicas else replicas[0])
-            partitions[at] = one._replace(replicas=replicas, isr=replicas, leader=leader)
-    return topic._replace(partitions=tuple(partitions))
-
-
-def _set(config: Config, value: str | None) -> Config:
-    if value is None:
-        return config._replace(value=config.default, is_set=False)
-    return config._replace(value=value, is_set=True)
+def _shaped(topic: Topic, state: TopicState, brokers: Sequence[int]) -> Topic:
+    """Return the topic with the forecast's partitions and settings. Partitions without replicas go to `brokers`."""
+    partitions, factor = list(topic.partitions), min(state.replication_factor or 1, len(brokers))
+    for number in range(len(partitions), state.partitions or 1):
+        assumed = tuple(brokers[(number + index) % len(brokers)] for index in range(factor))
+        replicas = state.replicas.get(number, assumed)
+        partitions.append(Partition(number, replicas[0] if replicas else None, 0, replicas, replicas, ()))
+    for number, partition in enumerate(partitions):
+        if (replicas := state.replicas.get(number, partition.replicas)) != partition.replicas:
+            leader = partition.leader if partition.leader in replicas else replicas[0]
+            partitions[number] = partition._replace(replicas=replicas, isr=replicas, leader=leader)
+    return topic._replace(partitions=tuple(partitions), configs=dict(state.own))

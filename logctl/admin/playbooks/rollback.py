@@ -8,6 +8,7 @@ from copy import copy
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
+from logctl.admin.changes.operation import overlaid
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.team.playbook_entries import published_key
@@ -25,7 +26,6 @@ from logctl.admin.playbooks.model import (
     RemoteStep,
 )
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
-from logctl.admin.playbooks.projection import joined
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
 from logctl.admin.playbooks.takeover import reviewed_run
@@ -154,9 +154,9 @@ class PlansToTakeBack:
         for later in (change for one in reversed(self._left) for change in one.document["changes"]):
             for one in changes:
                 if (one["kind"], one["name"]) == (later["kind"], later["name"]) and one["after"] and later["after"]:
-                    one["after"] = joined(one["after"], later["after"])
+                    one["after"] = overlaid(one["after"], later["after"])
                     if seen := verified.get(resource := Resource(one["kind"], one["name"])):
-                        verified[resource] = joined(seen, later["after"])
+                        verified[resource] = overlaid(seen, later["after"])
         found = copy(plan)
         found.verified = verified
         found.document = {**plan.document, "changes": changes}

@@ -386,7 +386,7 @@ class PlaybookRun:
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
             run = plan_change(session, written_operation(*command), origin)
         if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
-            run.assess(warnings_only=True)
+            run.estimate(warnings_only=True)
             yield from (PlaybookWarns(key, sentence) for sentence in warning_sentences(run.plan))
         else:
             run.plan = run.plan._replace(consequences=self._consequences)
@@ -540,7 +540,7 @@ class PlaybookRun:
             if plan.is_foreign:
                 refuse_unshown(self._planned, one.done.key, run.plan)
             yield from self._carry_out(run, one.done.key)
-            stays.extend(run.plan.warnings)
+            stays.extend(run.plan.not_undone)
         return "; ".join(dict.fromkeys(stays))
 
 

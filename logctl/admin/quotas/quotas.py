@@ -14,7 +14,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.effect import Effect, StepContext
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.unmatchable import quota_mismatches
@@ -291,21 +292,17 @@ class ChangeQuota(NamedTuple):
         title = f"change the quota of {self.subject.phrase}"
         needed = {key: value for key, value in self.changes.items() if limits.get(key) != value}
         notes = tuple(self._already(key) for key in self.changes if key not in needed)
-        aims = _aims([self])
+        aims = _aims(self)
         if not needed:
             return Plan(title, notes=notes, cluster_id=cluster_id, aims=aims)
         needed = {key: None if value is None else exact(value) for key, value in needed.items()}
         before = {key: exact(limits[key]) if key in limits else None for key in needed}
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
-        step, doubts = self._step(before, needed), tuple(_doubts(needed))
-        if any(needed.values()):
-            doubts += tuple(map(str, quota_mismatches(self.subject.parts)))
         return Plan(
             title,
             changes=(change,),
-            steps=(step,),
+            steps=(self._step(before, needed),),
             notes=notes,
-            warnings=doubts,
             cluster_id=cluster_id,
             wants=SnapshotRequest(resources=(self.subject.resource,)),
             aims=aims,
@@ -323,21 +320,16 @@ class ChangeQuota(NamedTuple):
             change_quota.name,
             f"restore the quota of {self.subject.phrase}: {_limits_text(before)}",
             QuotaArguments(entity=entity, limits=dict(before)),
-            _risk(before),
         )
         sentence = f"{_limits_text(needed)} for {self.subject.phrase}"
         arguments = QuotaArguments(entity=entity, limits=dict(needed))
-        return Step(change_quota.name, sentence, arguments, _risk(needed), (self.subject.resource,), undo)
+        return Step(change_quota.name, sentence, arguments, about=(self.subject.resource,), undo=undo)
 
 
-def _aims(requests: Iterable[ChangeQuota]) -> dict[str, Any]:
+def _aims(request: ChangeQuota) -> dict[str, Any]:
     """Return the limits that were asked for, also those that need no step, for `Plan.aims`."""
-    wanted = [
-        QuotaArguments(entity=subject.entity(), limits=dict(limits))
-        for subject, limits in requests
-        if any(limits.values())
-    ]
-    return {"quota": {"quotas": wanted}} if wanted else {}
+    wanted = QuotaArguments(entity=request.subject.entity(), limits=dict(request.changes))
+    return {"quota": {"quotas": [wanted]}} if any(request.changes.values()) else {}
 
 
 def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
@@ -363,35 +355,16 @@ class ImportQuotas(NamedTuple):
         now = quotas_seen(snapshot)
         wanted = [ChangeQuota(_as_stored(subject, now), limits) for subject, limits in self.quotas]
         plans = [quota.against(now.get(quota.subject, {}), snapshot.cluster_id) for quota in wanted]
-        changes = tuple(change for plan in plans for change in plan.changes)
-        return Plan(
-            f"import the quotas of {len(self.quotas)} entities",
-            changes=changes,
-            steps=tuple(step for plan in plans for step in plan.steps),
-            notes=tuple(note for plan in plans for note in plan.notes)
-            if plans
-            else ("no quotas to import were found",),
-            warnings=tuple(warning for plan in plans for warning in plan.warnings),
-            cluster_id=snapshot.cluster_id,
-            wants=SnapshotRequest(resources=tuple(change.resource for change in changes)),
-            aims=_aims(wanted),
-        )
+        plan = merge_plans(f"import the quotas of {len(self.quotas)} entities", plans, snapshot.cluster_id)
+        return plan if plans else plan._replace(notes=("no quotas to import were found",))
 
 
-def _small(limits: Mapping[str, float | None]) -> Iterator[tuple[str, float]]:
-    for key, value in limits.items():
-        if value is not None and LIMITS[key].unit == "bytes" and is_small_rate(value):
-            yield key, value
-
-
-def _risk(limits: Mapping[str, float | None]) -> Risk:
-    known = {key: value for key, value in limits.items() if key in LIMITS}
-    return Risk.DISRUPTIVE if any(_small(known)) else Risk.SAFE
-
-
-def _doubts(limits: Mapping[str, float | None]) -> Iterator[str]:
-    for key, value in _small(limits):
-        yield small_rate_warning(key, value, "a client")
+def _quota_effects(arguments: QuotaArguments, context: StepContext) -> Iterator[Effect]:
+    for key, value in arguments["limits"].items():
+        if value is not None and key in LIMITS and LIMITS[key].unit == "bytes" and is_small_rate(value):
+            yield Effect(Risk.DISRUPTIVE, small_rate_warning(key, value, "a client"))
+    if any(arguments["limits"].values()):
+        yield from (Effect(warning=str(doubt)) for doubt in quota_mismatches(subject_from(arguments["entity"]).parts))
 
 
 def _limits_text(limits: Mapping[str, float | None]) -> str:
@@ -405,7 +378,7 @@ def _figure(key: str, value: float) -> str:
     return limit_text(key, value) + (f" {limit.each}" if limit is not None else "")
 
 
-@action("quota.change")
+@action("quota.change", _quota_effects)
 def change_quota(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """Alter the quota of a ChangeQuota step. `dry`: the broker validates only."""
     subject = subject_from(arguments["entity"])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Operation, Plan
+from logctl.admin.changes.operation import Operation, Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.rolling import RollingOptions
@@ -34,13 +34,8 @@ class InstallAndUpgrade(NamedTuple):
         except Declined as error:
             return InstallWithoutUpgrade(self.installation, error.message).plan(snapshot)
         installation = self.installation.plan(snapshot)
-        return installation._replace(
-            changes=(*installation.changes, *upgrade.changes),
-            steps=(*installation.steps, *upgrade.steps),
-            notes=upgrade.notes,
-            warnings=(*installation.warnings, *upgrade.warnings),
-            wants=SnapshotRequest(resources=(*installation.wants.resources, *upgrade.wants.resources)),
-        )
+        plan = merge_plans(installation.title, (installation._replace(notes=()), upgrade), installation.cluster_id)
+        return plan._replace(wants=SnapshotRequest(resources=(*installation.wants.resources, *upgrade.wants.resources)))
 
 
 class InstallWithoutUpgrade(NamedTuple):

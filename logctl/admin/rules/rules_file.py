@@ -7,12 +7,13 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, read_documents
 from logctl.admin.expressions.expressions import CelNotInstalled, Expression
-from logctl.admin.rules.affected import PROTECTABLE_KINDS
+from logctl.admin.plugins import plugins
 from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.patterns import checked_patterns, matches, matches_either_reading
 
-_KINDS: Final = {f"{kind}s": kind for kind in PROTECTABLE_KINDS}
+_OF_SERVICES: Final = [ruled.kind for plugin in plugins() for ruled in plugin.ruled_actions]
+_KINDS: Final = {f"{kind}s": kind for kind in ("topic", "group", "user", *_OF_SERVICES)}
 _SECTIONS: Final = ("protected", "topics")
 
 

@@ -2,66 +2,79 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
+from collections.abc import Collection, Iterable, Iterator
+from functools import partial
 
+from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.resource_kinds import kind_of_action
+from logctl.admin.changes.snapshot import Resource, observe
+from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
+from logctl.admin.consequences.assessment import with_effects
+from logctl.admin.consequences.forecast import TopicForecast
+from logctl.admin.consequences.topic_reader import TopicReader
 from logctl.admin.contexts.session import Session
-from logctl.admin.rules.affected import AffectedResource, affected_by_step, affected_by_transition
+from logctl.admin.rules.conditions import TopicValues
 from logctl.admin.rules.rules_file import SiteRules
-from logctl.admin.rules.topic_forecast import TopicForecast
+from logctl.admin.sharing.topics import TEAM_TOPICS
+from logctl.admin.wording import listed
+from logctl.common.errors import AccessDenied
 
 
 def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
-    """Return a sentence for each resource and rule that the plan breaks. Each stage of a playbook's plan is judged by
-    itself, as it will be when it runs. Raises the errors of reading topics."""
-    stages = [[ruled for step in steps for ruled in _ruled_steps(step, session)] for steps in _stages(plan)]
-    forecast = TopicForecast(session, [step for steps in stages for step in steps])
-    absent = {(kind, name) for (kind, name), before, _ in plan.changes if before is None}
+    """Return a sentence for each resource and rule that the plan's effects break. Each stage of a playbook's plan is
+    judged by itself, as it will be when it runs. Raises the errors of reading topics."""
+    forecast, read = TopicForecast(TopicReader(session), complete=True), partial(observe, session)
     sentences: list[str] = []
-    for steps in stages:
-        transitions = forecast.advance(steps)
-        affected = [resource for step in steps for resource in affected_by_step(step)]
-        affected += [resource for transition in transitions for resource in affected_by_transition(transition)]
-        existing = [entry for entry in affected if not (entry.may_create and (entry.kind, entry.name) in absent)]
-        absent -= {(entry.kind, entry.name) for entry in affected if entry.may_create}
-        sentences += _of_protected(rules, existing)
+    for stage in plan.stages or [plan]:
+        steps = tuple(ruled._replace(undo=None) for step in stage.steps for ruled in _ruled_steps(step, session))
+        assessed = with_effects(stage._replace(steps=steps), read, forecast)
+        hidden = {transition.after.name for transition in assessed.transitions if transition.after.is_hidden}
+        sentences += _of_protected(rules, assessed.effects, hidden)
         sentences += [
-            f"topic {after['name']} {objection}: {condition.message} ({condition.where})"
-            for before, after, _ in transitions
+            f"topic {after.name} {objection}: {condition.message} ({condition.where})"
+            for before, after, _, _ in net_transitions(assessed.transitions)
             for condition in rules.conditions
-            if (objection := condition.objection(before, after))
+            if (objection := condition.objection(_values(before) if before else None, _values(after)))
         ]
-    sentences += _of_lost_offsets(rules, [step for steps in stages for step in steps], session)
+    sentences += _of_lost_offsets(rules, plan.steps, session)
     return list(dict.fromkeys(sentences))
 
 
+def _values(topic: TopicState) -> TopicValues:
+    counts = {"partitions": topic.partitions, "replication_factor": topic.replication_factor}
+    known = {name: count for name, count in counts.items() if count > 0}
+    return {**topic.settings, **known, "name": topic.name, "internal": topic.name.startswith("__")}
+
+
 def _ruled_steps(step: Step, session: Session) -> list[Step]:
-    equivalents = resource_kind(step.action.partition(".")[0]).ruled_steps
+    equivalents = kind_of_action(step.action).ruled_steps
     return list(equivalents(step, session)) if equivalents else [step]
 
 
-def _stages(plan: Plan) -> list[Sequence[Step]]:
-    return [plan.steps[begin:end] for begin, end in pairwise((0, *plan.stage_ends, len(plan.steps))) if begin < end]
-
-
-def _of_protected(rules: SiteRules, affected: Iterable[AffectedResource]) -> Iterator[str]:
-    for kind, name, is_deletion, _ in affected:
-        for entry in rules.protected:
-            if (is_deletion or not entry.only_deletion) and entry.covers(kind, name):
-                against = " against the deletion of its data" if entry.only_deletion else ""
-                remark = entry.match_remark(kind, name)
-                yield f"{kind} {name} is protected{against}{remark}: {entry.message} ({entry.where})"
+def _of_protected(rules: SiteRules, effects: Iterable[Effect], hidden: Collection[str] = ()) -> Iterator[str]:
+    """Yield a sentence for each effect on a protected resource. A hidden topic without a name may be any topic."""
+    for (kind, name), deletes in ((effect.resource, effect.deletes) for effect in effects if effect.resource):
+        for entry in (entry for entry in rules.protected if deletes or not entry.only_deletion):
+            against = " against the deletion of its data" if entry.only_deletion else ""
+            reason = f"{entry.message} ({entry.where})"
+            if (kind, name) == ("topic", OTHER_TOPICS):
+                if patterns := [pattern for pattern in entry.patterns.get(kind, ()) if pattern not in TEAM_TOPICS]:
+                    yield f"the change may reach hidden topics, and {listed(patterns)} is protected: {reason}"
+            elif entry.covers(kind, name):
+                unseen = ", whose settings this user cannot read," if kind == "topic" and name in hidden else ""
+                yield f"{kind} {name}{unseen} is protected{against}{entry.match_remark(kind, name)}: {reason}"
 
 
 def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) -> Iterator[str]:
-    """Yield a sentence for each protected group that would lose its offsets together with a deleted topic."""
+    """Yield a sentence for each protected group that would lose its offsets together with a deleted topic. A group
+    that the user may not describe only causes a warning, or the user could never delete a topic."""
     topics = [step.arguments["name"] for step in steps if step.action == "topic.delete"]
     protections = [entry for entry in rules.protected if "group" in entry.patterns]
     if not (topics and protections):
         return
     from logctl.admin.groups.groups import GroupSelection, describe_groups
+    from logctl.admin.groups.hidden import hidden_groups
     from logctl.admin.groups.stored_offsets import positions_of
     from logctl.client.coordinators import Coordinators
 
@@ -70,12 +83,16 @@ def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) 
     protected = {group.name: group for group in groups if any(rule.covers("group", group.name) for rule in protections)}
     positions = positions_of(coordinators, protected, failures, session.deadline)
     for topic in topics:
-        affected = [AffectedResource("group", group, True) for group in positions if topic in positions[group]]
+        readers = (group for group in positions if topic in positions[group])
+        affected = [Effect(resource=Resource("group", group), deletes=True) for group in readers]
         for sentence in _of_protected(rules, affected):
             yield f"the offsets in topic {topic} would be deleted, and {sentence}"
-    for source, failure in failures.items():
-        is_listing_failure = source.startswith(("broker ", "topic "))
-        for entry in protections:
-            if is_listing_failure or entry.covers("group", source):
-                unknown = f"the offsets of protected groups cannot be checked ({failure.message})"
+    unlisted = hidden_groups(session.cluster, session.deadline)
+    for source, failure in (failures | unlisted).items():
+        is_listing_failure = source in unlisted or source.startswith(("broker ", "topic "))
+        unknown = f"the offsets of protected groups cannot be checked ({failure.message})"
+        for entry in (entry for entry in protections if is_listing_failure or entry.covers("group", source)):
+            if isinstance(failure, AccessDenied):
+                session.cluster.warn_operator(f"{unknown}; any such offsets in {listed(topics)} are deleted too")
+            else:
                 yield f"{unknown}: {entry.message} ({entry.where})"

@@ -26,8 +26,8 @@ def plan_acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
     part = empty_kind_plan()
     wanted = dict.fromkeys(declared_rules(declared))
     if wanted:
-        part.given.append(grant := acls.Grant(tuple(wanted)).plan(snapshot))
-        part.warnings.extend(() if grant.steps else grant.warnings)
+        # Files declare allow and deny ACLs together, so an existing ACL that is overruled is no missed aim.
+        part.given.append(acls.Grant(tuple(wanted)).plan(snapshot)._replace(aims={}))
     part.warnings.extend(declared.scope_warnings("acls", acls.rules_seen(snapshot)))
     kept = {*wanted, *temporary_rules(acls.rules_seen(snapshot))}
     extra = [
@@ -140,11 +140,10 @@ def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot,
                     f"{entry.where}: user {wanted.name} cannot get {what} without `password: env:NAME`"
                 )
         elif has_drifted or set_passwords:
-            warning = f"clients of user {wanted.name} fail at their next login unless they use the declared password"
             for mechanism, count in managed.items():
                 credential = users.Credential(wanted.password, mechanism, wanted.iterations or count)
                 plan = users.AlterUser(wanted.name, credential).plan(snapshot)
-                part.given.append(plan._replace(warnings=(warning,)))
+                part.given.append(plan._replace(warnings=()))
         elif managed:
             uncompared.append(wanted.name)
     return uncompared

@@ -12,23 +12,24 @@ declared count as undeclared things too. Internal topics are ignored, and so are
 services and of Kafka Streams applications, unless a scope has their names.
 
 Order: users, topics, settings, ACLs, quotas, the services' sections and replica moves come first; then all removals, in
-reverse. A gap in access during the change is thereby avoided where the files themselves leave none.
+reverse. A gap in access during the change is thereby avoided where the files themselves leave none. All settings of
+a topic are set and removed in one request.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.operation import STATE_FILES_TITLE, Change, Operation, Plan, Step
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, merged
+from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, merge_plans
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser
-from logctl.admin.state.kind_plan import KindPlan
+from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
 from logctl.admin.topics.service_topics import ServiceTopic
@@ -52,12 +53,10 @@ class ServiceOperations(NamedTuple):
     report: KindPlan
 
     def part(self, snapshot: Snapshot) -> KindPlan:
-        """A plan without steps may still have warnings."""
         _refuse(self.report.refused)
         given = [operation.plan(snapshot) for operation in self.given]
-        warnings = [*self.report.warnings, *(text for plan in given if not plan.steps for text in plan.warnings)]
         taken = [operation.plan(snapshot) for operation in reversed(self.taken)]
-        return self.report._replace(given=given, taken=taken, warnings=warnings)
+        return self.report._replace(given=given, taken=taken)
 
 
 class ApplyState(NamedTuple):
@@ -107,7 +106,7 @@ class ApplyState(NamedTuple):
         parts = [
             plan_users(declared, snapshot, self.set_passwords),
             plan_topics(self, snapshot),
-            KindPlan([self.cleanup._replace(warnings=())], [], [], [], [*self.cleanup.warnings], []),
+            empty_kind_plan()._replace(given=[self.cleanup]),
             plan_acls(declared, snapshot),
             plan_quotas(declared, snapshot),
             *of_services,
@@ -120,7 +119,7 @@ class ApplyState(NamedTuple):
         if self.moves is not None:
             plans = self.moves.inserted_into(plans)
         plans += [plan for part in reversed(parts) for plan in part.taken] if self.delete else []
-        return self._whole([plan for plan in plans if plan.steps], parts, snapshot)
+        return self._whole(plans, parts, snapshot)
 
     def _refuse_unseen(self, snapshot: Snapshot) -> None:
         """Declared or possibly undeclared things that the cluster did not report: their state is not guessed."""
@@ -133,29 +132,25 @@ class ApplyState(NamedTuple):
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
         unverified = [sentence for part in parts for sentence in part.unverified]
         unverified += _uncompared_settings(self.declared, snapshot) if self.delete else ()
-        steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
+        title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
+        whole = merge_plans(title, plans, snapshot.cluster_id)
         note = _unchanged_note(undeclared, unverified)
         if names := listed(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
-            if steps or undeclared or unverified:
+            if whole.steps or undeclared or unverified:
                 unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
             else:
                 note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
-        return Plan(
-            STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners),
-            _one_for_each(change for plan in plans for change in plan.changes),
-            steps,
-            () if steps else (note,),
-            (
+        return whole._replace(
+            notes=() if whole.steps else (note,),
+            warnings=(
                 *self.declared.warnings,
                 *(warning for part in parts for warning in part.warnings),
                 *unverified,
-                *dict.fromkeys(warning for plan in plans for warning in plan.warnings),
+                *whole.warnings,
                 *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
             ),
-            snapshot.cluster_id,
-            merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
-            tuple(line for plan in plans for line in plan.summary),
+            wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
             declared=dict(_declared_values(self.declared)),
         )
 
@@ -192,31 +187,3 @@ def _refuse(sentences: list[str]) -> None:
         raise OperationFailed(sentences[0])
     if sentences:
         raise OperationFailed(f"{len(sentences)} declarations cannot be applied: {'; '.join(sentences)}")
-
-
-def _about(step: Step, plan: Plan) -> Step:
-    return step if step.about else step._replace(about=tuple(change.resource for change in plan.changes))
-
-
-def _one_for_each(changes: Iterable[Change]) -> tuple[Change, ...]:
-    """One change for each resource, whatever it is made of: it is looked at as a whole afterwards."""
-    found: dict[Resource, Change] = {}
-    for change in changes:
-        first = found.get(change.resource)
-        if first is None:
-            found[change.resource] = change
-        else:
-            before, after = _joined(first.before, change.before), _joined(first.after, change.after)
-            found[change.resource] = Change(change.resource, before, after)
-    return tuple(found.values())
-
-
-def _joined(one: State, other: State) -> State:
-    """Both, and what both have in one; what was not there before the first was not there."""
-    if one is None or other is None:
-        return None
-    joined = dict(one)
-    for key, value in other.items():
-        has = joined.get(key)
-        joined[key] = {**has, **value} if isinstance(has, Mapping) and isinstance(value, Mapping) else value
-    return joined

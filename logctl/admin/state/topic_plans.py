@@ -6,11 +6,10 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.config_values import Types, same_value
-from logctl.admin.changes.operation import Plan, Step, Undo
+from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
-from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
+from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.closing_marker import marker_of
-from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
@@ -20,7 +19,7 @@ from logctl.admin.state.replication import has_other_factor
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics
 from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
+from logctl.client.admin.configs import OF_A_MOVE, Config, Entity
 from logctl.client.names import near_names
 
 if TYPE_CHECKING:
@@ -59,7 +58,7 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
             wanted = _with_temporary_values(wanted, topic, state.temporary, snapshot.types, part)
-            _compare_topic(part, wanted, topic, snapshot, state.start_groups)
+            _compare_topic(part, wanted, topic, snapshot, state)
     if unverified:
         part.unverified.append(
             f"the declared replication factor of {listed(unverified)} is neither checked nor applied: "
@@ -140,53 +139,32 @@ def _impossible(
         yield f"{difference}: the topic changed while the plan was made, so repeat the command"
 
 
-def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot: Snapshot, start_groups: str) -> None:
+def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot: Snapshot, state: ApplyState) -> None:
     if wanted.partitions is not None and wanted.partitions > len(topic.partitions):
-        part.given.append(AddPartitions(topic.name, wanted.partitions, start_groups=start_groups).plan(snapshot))
+        part.given.append(AddPartitions(topic.name, wanted.partitions, start_groups=state.start_groups).plan(snapshot))
     if wanted.configs is None:
         return
     have = {name: value for name, value in (topic.configs or {}).items() if name not in OF_A_MOVE}
-    changed = {
+    changed: dict[str, str | None] = {
         name: value
         for name, value in wanted.configs.items()
         if not same_value(name, snapshot.types.get(name, "unknown"), have.get(name), value)
     }
-    if changed:
-        part.given.append(_settings(topic, changed, snapshot))
     extra = sorted(name for name in have if name not in wanted.configs)
-    if extra:
-        part.undeclared.extend(f"setting {name}={have[name]} of topic {topic.name}" for name in extra)
-        part.taken.append(_settings(topic, dict.fromkeys(extra), snapshot))
+    part.undeclared.extend(f"setting {name}={have[name]} of topic {topic.name}" for name in extra)
+    if edits := changed | dict.fromkeys(extra if state.delete else ()):  # brokers would act on a state in between
+        part.given.append(_settings(topic, edits, snapshot))
 
 
 def _settings(topic: Topic, changes: Mapping[str, str | None], snapshot: Snapshot) -> Plan:
-    """The plan of the settings' own operation, from what was seen of the topic."""
+    """Return the plan of `config set` for the edits, from what was seen of the topic."""
     entity, have = Entity("topic", topic.name), topic.configs or {}
-    every = {config.name: config for config in settings_known(snapshot, OF_TOPICS)}
     # A name that no topic has is reported once, with its position in the file.
-    names = {**every, **have, **changes}
-    seen = tuple(_config(name, have.get(name), every.get(name), snapshot.types) for name in names)
-    plan = ChangeSettings(entity, changes).plan(snapshot._replace(settings={entity: seen}))
-    return plan._replace(steps=tuple(_undoable(step, have) for step in plan.steps))
-
-
-def _config(name: str, value: str | None, like: Config | None, types: Types) -> Config:
-    """The setting of a topic on which it is `value`, None where it is not set; `like`: the same of another topic."""
-    lower = None if like is None else inherited(like) if like.is_set else like.value
-    below = () if lower is None else (Layer(name, lower, "default"),)
-    kind = types.get(name, "unknown")
-    if value is None:
-        return Config(name, lower, "default", False, False, False, kind, None, below)
-    return Config(name, value, "topic", True, False, False, kind, None, (Layer(name, value, "topic"), *below))
-
-
-def _undoable(step: Step, have: Mapping[str, str]) -> Step:
-    if step.undo is not None:
-        return step
-    before = {name: have.get(name) for name in step.arguments["changes"]}
-    sentence = f"undo the change to {', '.join(before)} of topic {step.arguments['name']}"
-    arguments = ConfigArguments(kind=step.arguments["kind"], name=step.arguments["name"], changes=before)
-    return step._replace(undo=Undo(step.action, sentence, arguments))
+    seen = tuple(
+        Config(name, have.get(name), "topic", name in have, False, False, snapshot.types.get(name, "unknown"), None, ())
+        for name in changes
+    )
+    return ChangeSettings(entity, changes).plan(snapshot._replace(settings={entity: seen}))
 
 
 def _unknown_settings(wanted: DeclaredTopic, where: str, known: Iterable[str]) -> Iterator[str]:

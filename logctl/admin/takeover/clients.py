@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from logctl.admin.acls.acls import Grant, RevokeRules, RulesArguments
 from logctl.admin.acls.rules import entry_of, rule_from, rule_of
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.team.review import StepOperation, reviews
 from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments
@@ -61,7 +61,7 @@ def member_removal(arguments: RemoveMemberArguments) -> Operation:
             return Plan(title)
         sentence = f"remove {state['who']} ({state['instance'] or member}) from group {group}"
         seen = RemoveMemberArguments(group=group, member=member, instance=state["instance"], type=state["type"])
-        step = Step(remove.name, sentence, seen, Risk.DISRUPTIVE)
+        step = Step(remove.name, sentence, seen)
         return Plan(title, (Change(resource, state, None),), (step,), wants=wants)
 
     return StepOperation(wants, plan)

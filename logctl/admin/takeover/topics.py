@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.team.review import StepOperation, reviews
 from logctl.admin.compaction.cleaner_settings import (
@@ -58,7 +58,7 @@ def growth(arguments: AddPartitionsArguments) -> Operation:
             return added
         title = f"start {groups} groups of topic {name} at offset 0 of partitions {arguments['first']} to {total - 1}"
         change = Change(Resource("topic", name), {"partitions": total}, {"partitions": total})
-        step = Step("topic.add_partitions", title, arguments, Risk.DISRUPTIVE)
+        step = Step("topic.add_partitions", title, arguments)
         return Plan(title, (change,), (step,), wants=adding.wants())
 
     return StepOperation(adding.wants(), plan)

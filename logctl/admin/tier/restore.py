@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.operation import Change, Plan, Step, merge_plans
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.configs.closing_marker import marked
 from logctl.admin.contexts.session import Session
@@ -181,15 +181,15 @@ class RestoreTopic(NamedTuple):
         if self.found_records:
             sentence += f", after the {counted(self.found_records, 'offset')} that an earlier restore wrote"
         about = (resource, Resource("topic", name)) if creation.steps else (resource,)
-        return Plan(
+        copying = Plan(
             f"restore topic {request.topic}" + (f" as {name}" if name != request.topic else ""),
-            (*creation.changes, Change(resource, None, {BY_STEP: True})),
-            (*creation.steps, Step(restore.name, sentence, arguments, about=about)),
-            warnings=(*creation.warnings, self.protection.sentence(name), *self._warnings()),
-            cluster_id=snapshot.cluster_id,
+            (Change(resource, None, {BY_STEP: True}),),
+            (Step(restore.name, sentence, arguments, about=about),),
+            warnings=(self.protection.sentence(name), *self._warnings()),
             wants=self.wants(),
             summary=tuple(map(_partition_line, used)),
         )
+        return merge_plans(copying.title, (creation._replace(notes=()), copying), snapshot.cluster_id)
 
     def _creation(self, snapshot: Snapshot) -> Plan:
         asked = self.request.create

@@ -6,18 +6,22 @@ stopping the uploads restores the state from before `tier enable`, and loses not
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Outcomes
+from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.configs.changes import ConfigArguments, change_settings
-from logctl.admin.configs.losses import inherited
+from logctl.admin.configs.effects import setting_effects
+from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_true
+from logctl.admin.tier.listing import limits_text
+from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_true, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.common.errors import LogctlError
 from logctl.tier.names import SWITCH_SETTING, TOPIC_SWITCH
@@ -72,7 +76,22 @@ def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({STORES.name: {"without": sorted(without), "problems": problems}}, {})
 
 
-@action(CONFIGURE)
+def _tier_effects(arguments: ConfigArguments, context: StepContext) -> Iterator[Effect]:
+    """Yield the effects of the settings. Commands for tiers also have the start and the end of uploads confirmed."""
+    yield from setting_effects(arguments, context)
+    for transition in context.transitions:
+        if transition.changes(TOPIC_SWITCH):
+            yield Effect(Risk.DISRUPTIVE)
+        elif transition.changes(COPY_DISABLE) and is_true(transition.after.setting(COPY_DISABLE)):
+            tier = topic_tier(transition.after.name, transition.after.settings)
+            yield Effect(
+                Risk.DISRUPTIVE,
+                f"without uploads to remote storage, new records of topic {tier.name} stay on the brokers' disks "
+                f"for the total retention ({limits_text(tier.retention_ms, tier.retention_bytes)})",
+            )
+
+
+@action(CONFIGURE, _tier_effects)
 def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)

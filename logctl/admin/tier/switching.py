@@ -6,12 +6,11 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.tier_undo import TOTAL_LIMITS
 from logctl.admin.configs.changes import ChangeSettings, config_arguments
-from logctl.admin.configs.local_size import local_size_warnings
-from logctl.admin.configs.losses import inherited
+from logctl.admin.configs.inheritance import inherited
 from logctl.admin.tier.listing import limits_text
 from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, configure, tier_of, tier_state
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, topic_tier
@@ -81,7 +80,7 @@ class _TopicSettings:
         return {COPY_DISABLE: "true"} | {name: None if below[name] in (AS_TOTAL, None) else AS_TOTAL for name in below}
 
     def plan_of(self, edits: Edits) -> Plan:
-        """The plan of `config set`, which has the risks of these edits."""
+        """The plan of `config set` for these edits."""
         return ChangeSettings(self.entity, edits).plan(self._snapshot)
 
     def note(self, title: str, sentence: str) -> Plan:
@@ -126,8 +125,7 @@ class EnableTier(NamedTuple):
         [step] = plain.steps
         assert step.undo is not None
         undo = step.undo._replace(action=configure.name) if settings.is_tiered else self._stop(settings)
-        risk = max(step.risk, Risk.SAFE if settings.is_tiered else Risk.DISRUPTIVE)
-        plan = settings.tier_plan(title, edits, step._replace(risk=risk, undo=undo))
+        plan = settings.tier_plan(title, edits, step._replace(undo=undo))
         problems = (snapshot.states.get(STORES) or {}).get("problems", ())
         warnings = tuple(dict.fromkeys([*plain.warnings, *self._warnings(after), *problems[:_BROKERS_SHOWN]]))
         return plan._replace(summary=(self._summary(after),), warnings=warnings)
@@ -164,7 +162,7 @@ class EnableTier(NamedTuple):
         totals = {name: settings.own(name) for name in TOTAL_LIMITS if name in self.limits}
         sentence = f"stop the uploads of topic {self.topic} to remote storage, and keep its remote records readable"
         arguments = config_arguments(settings.entity, settings.stopping() | totals)
-        return Undo(configure.name, sentence, arguments, Risk.DISRUPTIVE)
+        return Undo(configure.name, sentence, arguments)
 
     def _summary(self, after: Edits) -> str:
         tier = topic_tier(self.topic, after)
@@ -184,7 +182,6 @@ class EnableTier(NamedTuple):
                 f"the local retention of topic {self.topic} equals its total retention, "
                 "so uploads to remote storage free no disk space; give --local-retention or --local-size"
             )
-        yield from local_size_warnings(self.topic, after)
 
 
 class DisableTier(NamedTuple):
@@ -211,15 +208,9 @@ class DisableTier(NamedTuple):
         edits = settings.stopping()
         [step] = settings.plan_of(edits).steps
         assert step.undo is not None
-        step = step._replace(risk=Risk.DISRUPTIVE, undo=step.undo._replace(action=configure.name))
-        tier = topic_tier(self.topic, settings.values)
-        total = limits_text(tier.retention_ms, tier.retention_bytes)
+        step = step._replace(undo=step.undo._replace(action=configure.name))
         summary = f"topic {self.topic}: uploads to remote storage stop, and the remote records stay readable"
-        warning = (
-            f"without uploads to remote storage, new records of topic {self.topic} stay on the brokers' disks "
-            f"for the total retention ({total})"
-        )
-        return settings.tier_plan(title, edits, step)._replace(summary=(summary,), warnings=(warning,))
+        return settings.tier_plan(title, edits, step)._replace(summary=(summary,))
 
     def _deletion(self, title: str, settings: _TopicSettings) -> Plan:
         resets = settings.resets(COPY_DISABLE, *LOCAL_LIMITS)

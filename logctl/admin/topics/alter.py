@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Change, Operation, Plan
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
+from logctl.admin.changes.operation import Operation, Plan, merge_plans
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.topics.changes import AddPartitions
 from logctl.client.admin.configs import Entity
@@ -44,16 +44,8 @@ class AlterTopic(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         plans = [operation.plan(snapshot) for operation in self._parts()]
-        changed = [plan for plan in plans if plan.steps]
-        return Plan(
-            f"alter topic {self.name}",
-            changes=self._change(changed),
-            steps=tuple(step for plan in changed for step in plan.steps),
-            notes=tuple(note for plan in plans for note in plan.notes),
-            warnings=tuple(warning for plan in plans for warning in plan.warnings),
-            cluster_id=snapshot.cluster_id,
-            wants=SnapshotRequest((self.name,), configs=bool(self.settings)),
-        )
+        plan = merge_plans(f"alter topic {self.name}", plans, snapshot.cluster_id)
+        return plan._replace(wants=SnapshotRequest((self.name,), configs=bool(self.settings)))
 
     def _parts(self) -> list[Operation]:
         parts: list[Operation] = []
@@ -62,12 +54,3 @@ class AlterTopic(NamedTuple):
         if self.settings:
             parts.append(ChangeSettings(Entity("topic", self.name), self.settings))
         return parts
-
-    def _change(self, plans: list[Plan]) -> tuple[Change, ...]:
-        """Merge the plans' changes into one change of the topic, which is verified as a whole."""
-        if not plans:
-            return ()
-        changes = [change for plan in plans for change in plan.changes]
-        before = {key: value for change in changes for key, value in (change.before or {}).items()}
-        after = {key: value for change in changes for key, value in (change.after or {}).items()}
-        return (Change(Resource("topic", self.name), before, after),)

@@ -8,13 +8,13 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import same_value
+from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.matched_topics import match_topics
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
-from logctl.admin.configs.local_size import local_size_warnings
+from logctl.admin.configs.effects import local_size_warnings
 from logctl.admin.configs.losses import short_retention_warnings
-from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.topics.topics import TopicSelection
@@ -32,7 +32,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AlreadyExists, Declined, LogctlError, OperationFailed, StalePlan, UsageError
-from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
+from logctl.tier.names import METADATA_TOPIC
 from logctl.wire.primitives import ZERO_UUID, uuid_from_text
 
 
@@ -79,17 +79,7 @@ class CombinedOperation(NamedTuple):
         return merged([operation.wants() for operation in self.operations])
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        plans = [operation.plan(snapshot) for operation in self.operations]
-        return Plan(
-            self.title,
-            changes=tuple(change for plan in plans for change in plan.changes),
-            steps=tuple(step for plan in plans for step in plan.steps),
-            notes=tuple(note for plan in plans for note in plan.notes),
-            warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
-            cluster_id=snapshot.cluster_id,
-            wants=merged([plan.wants for plan in plans if plan.steps]),
-            summary=tuple(line for plan in plans for line in plan.summary),
-        )
+        return merge_plans(self.title, [operation.plan(snapshot) for operation in self.operations], snapshot.cluster_id)
 
 
 def combined(verb: str, operations: Sequence[Operation]) -> Operation:
@@ -113,9 +103,7 @@ class CreateTopic(NamedTuple):
     if_not_exists: bool = False
 
     def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(
-            (self.name,), configs=True, resources=(OF_BROKERS,) if TOPIC_SWITCH in self.configs else ()
-        )
+        return SnapshotRequest((self.name,), configs=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -130,18 +118,9 @@ class CreateTopic(NamedTuple):
             delete.name,
             f"delete topic {self.name} with every record written since its creation",
             TopicArguments(name=self.name),
-            Risk.DESTRUCTIVE,
         )
         step = Step(create.name, self._sentence(), self._arguments(), about=(there,), undo=back)
-        warnings = tuple(self._warnings(snapshot))
-        return Plan(
-            title,
-            changes=(change,),
-            steps=(step,),
-            warnings=warnings,
-            cluster_id=snapshot.cluster_id,
-            wants=self.wants()._replace(resources=()),
-        )
+        return Plan(title, changes=(change,), steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants())
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -212,15 +191,17 @@ class CreateTopic(NamedTuple):
             "assignment": [list(replicas) for replicas in self.assignment],
         }
 
-    def _warnings(self, snapshot: Snapshot) -> Iterator[str]:
-        if "." in self.name and "_" in self.name:
-            yield "a topic name with both '.' and '_' can collide with another topic in metric names"
-        yield from short_retention_warnings(self.name, self.configs)
-        defaults = {config.name.removeprefix("log."): config.value for config in settings_known(snapshot, OF_BROKERS)}
-        yield from local_size_warnings(self.name, {**defaults, **self.configs})
+
+def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> Iterator[Effect]:
+    name = arguments["name"]
+    if "." in name and "_" in name:
+        yield Effect(warning="a topic name with both '.' and '_' can collide with another topic in metric names")
+    for topic in (transition.after for transition in context.transitions):
+        for sentence in (*short_retention_warnings(name, topic.own), *local_size_warnings(name, topic.settings)):
+            yield Effect(warning=sentence)
 
 
-@action("topic.create")
+@action("topic.create", _creation_effects)
 def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
     """Create the topic of a CreateTopic step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
@@ -313,20 +294,12 @@ class AddPartitions(NamedTuple):
             first=have,
             start_groups=self.start_groups,
         )
-        risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
         # The action is `grow` in growth/actions.py, a higher layer, which calls `add_partitions`.
-        step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
-        remapped = (
-            f"after partitions are added to topic {self.name}, new records may go to a different partition than "
-            "earlier records with the same key"
-        )
-        effect = _LOST_BY_GROWTH.get(self.name, remapped)
-        warning = f"{effect}, and partitions cannot be removed"
+        step = Step("topic.add_partitions", sentence, arguments, about=(there,))
         return Plan(
             title,
             changes=(change,),
             steps=(step,),
-            warnings=(warning,),
             cluster_id=snapshot.cluster_id,
             wants=SnapshotRequest((self.name,)),
         )
@@ -342,6 +315,17 @@ class AddPartitions(NamedTuple):
                 f"--replica-assignment covers {counted(len(self.assignment), 'partition')}, but the "
                 f"number of new partitions is {self.total - have}"
             )
+
+
+def growth_effects(arguments: AddPartitionsArguments, context: StepContext) -> Iterator[Effect]:
+    """Yield what more partitions mean for the topic's keys."""
+    name = arguments["name"]
+    remapped = (
+        f"after partitions are added to topic {name}, new records may go to a different partition than earlier records "
+        "with the same key"
+    )
+    warning = f"{_LOST_BY_GROWTH.get(name, remapped)}, and partitions cannot be removed"
+    yield Effect(Risk.DESTRUCTIVE if name in _LOST_BY_GROWTH else Risk.DISRUPTIVE, warning, Resource("topic", name))
 
 
 def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: bool) -> dict[Any, Any]:
@@ -425,10 +409,10 @@ def _brief(topic: Topic) -> dict[str, Any]:
 def _deletion(topic: Topic) -> Step:
     sentence = f"delete topic {topic.name}, its {counted(len(topic.partitions), 'partition')} and every record in it"
     arguments = DeleteTopicArguments(name=topic.name, id=topic.id_text)
-    return Step(delete.name, sentence, arguments, Risk.DESTRUCTIVE, (Resource("topic", topic.name),))
+    return Step(delete.name, sentence, arguments, about=(Resource("topic", topic.name),))
 
 
-@action("topic.delete")
+@action("topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True))
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline

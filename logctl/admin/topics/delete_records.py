@@ -19,6 +19,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -174,7 +175,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
     sentence += "; disk space returns only in whole segments" if about else ""
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
-    return Step(trim.name, sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
+    return Step(trim.name, sentence, arguments, about=tuple(map(_log, mine)))
 
 
 def _share(offset: int, state: Mapping[str, Any]) -> int | None:
@@ -335,7 +336,7 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-@action("log.trim")
+@action("log.trim", on_each("topic", "cuts", Risk.DESTRUCTIVE, deletes=True))
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
     """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}

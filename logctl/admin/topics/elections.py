@@ -9,11 +9,12 @@ A partition is observed as 'orders:3': its leader and its preferred leader.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import (
     ObservedStates,
@@ -94,7 +95,7 @@ class Elect(NamedTuple):
             title,
             changes=tuple(self._change(place, partition) for place, partition in elected.items()),
             steps=(self._step(list(elected)),),
-            warnings=warnings + self._warnings(list(elected)),
+            warnings=warnings,
             cluster_id=snapshot.cluster_id,
             wants=SnapshotRequest(resources=resources),
         )
@@ -156,13 +157,7 @@ class Elect(NamedTuple):
             ", losing the records that the new leader lacks" if unclean else ""
         )
         arguments: ElectArguments = {"kind": self.kind.name.lower(), "partitions": [list(place) for place in places]}
-        risk = Risk.DESTRUCTIVE if unclean else Risk.SAFE
-        return Step(elect.name, sentence, arguments, risk, tuple(_resource(place) for place in places))
-
-    def _warnings(self, places: list[TopicPartition]) -> tuple[str, ...]:
-        if self.kind is ElectionType.PREFERRED:
-            return ()
-        return (loss_sentence(places),)
+        return Step(elect.name, sentence, arguments, about=tuple(_resource(place) for place in places))
 
 
 def loss_sentence(places: list[TopicPartition]) -> str:
@@ -232,7 +227,13 @@ def _state(partition: Partition) -> dict[str, Any]:
     }
 
 
-@action("partition.elect")
+def _election_effects(arguments: ElectArguments, context: StepContext) -> Iterator[Effect]:
+    if arguments["kind"].lower() == "unclean":
+        yield Effect(warning=loss_sentence([(topic, number) for topic, number in arguments["partitions"]]))
+        yield from on_each("topic", "partitions", Risk.DESTRUCTIVE, deletes=True)(arguments, context)
+
+
+@action("partition.elect", _election_effects)
 def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, Any]:
     """Elect the leaders of an Elect step. Kafka has no dry run for this request. A partition that no longer needs an
     election counts as done."""

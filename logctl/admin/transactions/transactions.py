@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import always, on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -185,7 +186,7 @@ def _see(cluster: Cluster, name: str, state: ProducerState, seen: ObservedStates
     }
 
 
-@action("transaction.abort")
+@action("transaction.abort", on_each("topic", "topic", Risk.DESTRUCTIVE, deletes=True))
 def abort(session: Session, arguments: AbortArguments, dry: bool) -> dict[Any, Any]:
     """The action of an AbortHanging's step. Nothing checks it but doing it."""
     place = arguments["topic"], arguments["partition"]
@@ -277,7 +278,7 @@ def _identity(transaction: TransactionDescription) -> str:
     return f"epoch {transaction.producer_epoch}, begun at {iso_time(transaction.start_ms)}{committed}"
 
 
-@action("transaction.terminate")
+@action("transaction.terminate", always(Risk.DESTRUCTIVE))
 def terminate(session: Session, arguments: TerminateArguments, dry: bool) -> dict[Any, Any]:
     """The action of a Terminate's step."""
     name = arguments["transactional_id"]

@@ -7,11 +7,12 @@ the password is found (`env:NAME`, `file:PATH`), which is no secret and is read 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.acls.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -172,10 +173,10 @@ class CreateUser(NamedTuple):
         credential = self.credential
         mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
         change = Change(resource, None, {"mechanisms": dict.fromkeys(mechanisms, credential.iterations)})
-        undo = Undo(delete.name, f"delete user {self.name}", DeleteUserArguments(name=self.name), Risk.DISRUPTIVE)
+        undo = Undo(delete.name, f"delete user {self.name}", DeleteUserArguments(name=self.name))
         sentence = f"create user {self.name} with a password ({_described(mechanisms, credential)})"
         step = Step(
-            set_password.name, sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo
+            set_password.name, sentence, credential.arguments(self.name, mechanisms), about=(resource,), undo=undo
         )
         warnings = _not_enabled(mechanisms, snapshot)
         if self.name == NODE_USER:
@@ -229,16 +230,14 @@ class AlterUser(NamedTuple):
         undo, warnings = None, _not_enabled(mechanisms, snapshot)
         if fresh:
             arguments = DeleteUserArguments(name=self.name, mechanisms=mechanisms)
-            undo = Undo(
-                delete.name, f"delete the {mechanisms[0]} password of user {self.name}", arguments, Risk.DISRUPTIVE
-            )
+            undo = Undo(delete.name, f"delete the {mechanisms[0]} password of user {self.name}", arguments)
         elif kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
             warnings += (f"the old password for {kept} stays valid; omit --mechanism to replace all passwords",)
-        else:
-            warnings += ("clients that use the old password fail when they next connect",)
-        article, risk = ("a", Risk.SAFE) if fresh else ("a new", Risk.DISRUPTIVE)
+        article = "a" if fresh else "a new"
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
-        step = Step(set_password.name, sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
+        step = Step(
+            set_password.name, sentence, credential.arguments(self.name, mechanisms), about=(resource,), undo=undo
+        )
         wants = SnapshotRequest(resources=(resource,))
         return Plan(
             f"alter user {self.name}",
@@ -287,7 +286,7 @@ class DeleteUser(NamedTuple):
         what = f"delete user {self.name}" if whole else f"delete the {', '.join(going)} password of user {self.name}"
         arguments = DeleteUserArguments(name=self.name, mechanisms=going)
         sentence = f"{what}; the password cannot be restored"
-        step = Step(delete.name, sentence, arguments, Risk.DESTRUCTIVE, (resource,))
+        step = Step(delete.name, sentence, arguments, about=(resource,))
         change = Change(resource, before, after)
         return Plan(
             what,
@@ -329,7 +328,16 @@ def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ..
 # -- the actions of the steps ------------------------------------------------------------------------------------------
 
 
-@action("user.set")
+def _password_effects(arguments: PasswordArguments, context: StepContext) -> Iterator[Effect]:
+    user = Resource("user", arguments["name"])
+    if (before := context.before.get(user, {})) is None:
+        return
+    yield Effect(resource=user)
+    if any(map(before.get("mechanisms", {}).get, (arguments["mechanism"], *arguments.get("further_mechanisms", ())))):
+        yield Effect(Risk.DISRUPTIVE, f"clients that use the old password of {user} fail when they next connect")
+
+
+@action("user.set", _password_effects)
 def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:
     """Salt, hash and set a password by AlterUserScramCredentials; Kafka has no dry run for this request."""
     need(session.cluster, "AlterUserScramCredentials", session.deadline)
@@ -343,7 +351,7 @@ def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> O
     return {Resource("user", name): error}
 
 
-@action("user.delete")
+@action("user.delete", on_each("user", "name", Risk.DESTRUCTIVE, deletes=True))
 def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outcomes:
     """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline

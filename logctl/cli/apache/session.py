@@ -118,7 +118,7 @@ def show_consequences(run: ChangeRun) -> None:
     """Print the consequences of a dry run to stderr; stdout stays that of Apache Kafka's script."""
     from logctl.admin.changes.preview import consequence_lines, lines_text
 
-    run.assess()
+    run.estimate()
     print(lines_text(consequence_lines(run.plan.consequences or (), run.plan.warnings)), end="", file=sys.stderr)
 
 

@@ -129,7 +129,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
 
 def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
     if not run.plan.steps:
-        run.assess()
+        run.estimate()
         warn_of(run.plan)
         return Confirmation()
     try:

@@ -24,10 +24,10 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool
     decision = run.guard_decision(answer)
     is_asked = decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
     if is_asked or verbose or run.plan.is_taken_over:
-        run.assess()
+        run.estimate()
         _show(run.plan, verbose)
     else:
-        run.assess(warnings_only=True)
+        run.estimate(warnings_only=True)
         warn_of(run.plan)
     refuse(decision)
     if not is_asked:

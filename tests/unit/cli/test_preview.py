@@ -64,7 +64,8 @@ def test_consequences_stand_between_title_and_steps_and_nothing_is_said_twice() 
         ((step(),), "can be undone"),
         ((step(), step(undo=None)), "can be undone in part"),
         ((step(risk=Risk.DESTRUCTIVE),), "destructive, undo does not restore data"),
-        ((step(risk=Risk.DESTRUCTIVE)._replace(action="group.delete"),), "destructive, can be undone"),
+        ((step(risk=Risk.DESTRUCTIVE, undo=Undo("group.set_offsets", "", {})),), "destructive, can be undone"),
+        ((step(risk=Risk.DESTRUCTIVE, undo=Undo("backup-topic.restore", "", {})),), "destructive, can be undone"),
         ((step(risk=Risk.DISRUPTIVE, undo=None),), "disruptive, cannot be undone"),
     ],
 )

@@ -5,21 +5,21 @@ Theory of operation
 The stored plan, which is the *claimed* plan, decides only which steps are due and whether the cluster has changed
 since. The ordinary code for a resume or an undo finds that out.
 
-Each due step is then planned again, from its action and arguments and the live cluster. Only this *reviewed* plan is
-previewed, judged by the guard and the rules, carried out and journalled.
+Each due step is then planned again, from its action and arguments and the live cluster. That replaces the claimed
+sentences, states and undo steps, and judges nothing: the *reviewed* plan then gets the assessment of every other plan.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.history import JournalledPlan
-from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
+from logctl.admin.changes.operation import Operation, Plan, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
-from logctl.admin.changes.state_check import about, flat
+from logctl.admin.changes.state_check import flat
 from logctl.admin.changes.team.shared_actions import action_text, can_take_over
 from logctl.admin.plugins import declarations
 from logctl.admin.wording import listed
@@ -124,16 +124,10 @@ def reviewed(record: JournalledPlan, due: Plan, snapshot: Snapshot) -> tuple[Pla
         if leaves := step_reviews()[step.action].leaves:
             snapshot = leaves(snapshot, step.arguments)
     parts = [part for part in planned if part.steps]
-    titles = dict.fromkeys(part.title for part in sorted(parts, key=lambda part: -part.risk) if part.title)
-    changes = _joined_changes(record, parts)
-    plan = Plan(
-        listed(titles) or ("change replication throttles" if parts else "change nothing"),
-        changes,
-        tuple(step._replace(about=about(part, step)) for part in parts for step in part.steps),
-        warnings=tuple(dict.fromkeys(warning for part in parts for warning in part.warnings)),
-        cluster_id=snapshot.cluster_id,
-        wants=_verifying(merged([part.wants for part in parts]), changes),
-    )
+    _refuse_overwrites(record, parts)
+    titles = listed(dict.fromkeys(part.title for part in parts if part.title))
+    title = titles or ("change replication throttles" if parts else "change nothing")
+    plan = merge_plans(title, parts, snapshot.cluster_id)._replace(notes=())
     return plan, [index for index, part in enumerate(planned) for _ in part.steps]
 
 
@@ -143,31 +137,18 @@ def _operation(step: Step | Undo) -> Operation:
     return operation
 
 
-def _joined_changes(record: JournalledPlan, parts: Sequence[Plan]) -> tuple[Change, ...]:
-    """Return one change for each resource. Raises Declined if a step overwrites the result of another, because a
-    preview would not show the state in between."""
-    changes: dict[Resource, Change] = {}
+def _refuse_overwrites(record: JournalledPlan, parts: Sequence[Plan]) -> None:
+    """Raise Declined if a step overwrites the result of another, because a preview would not show the state in
+    between."""
+    changed: dict[Resource, set[str] | None] = {}
     for resource, before, after in (change for part in parts for change in part.changes):
-        if resource not in changes:
-            changes[resource] = Change(resource, before, after)
-            continue
-        _, was, wanted = changes[resource]
-        if was is None or wanted is None or before is None or after is None or flat(wanted).keys() & flat(after):
-            raise _inconsistent(record, f"it changes {resource} twice")
-        changes[resource] = Change(resource, _united(was, before), _united(wanted, after))
-    return tuple(changes.values())
-
-
-def _united(first: Mapping[str, Any], second: Mapping[str, Any]) -> dict[str, Any]:
-    nested = {name: {**first.get(name, {}), **field} for name, field in second.items() if isinstance(field, Mapping)}
-    return {**first, **second, **nested}
-
-
-def _verifying(wants: SnapshotRequest, changes: Iterable[Change]) -> SnapshotRequest:
-    """Return the request that shows all changed fields. A topic among `settings` would show only its settings."""
-    grown = {resource for resource, _, after in changes if "partitions" in (after or ())}
-    settings = tuple(entity for entity in wants.settings if Resource(*entity) not in grown)
-    return wants._replace(settings=settings, configs=wants.configs or settings != wants.settings)
+        fields = None if before is None or after is None else {*flat(after)}
+        if resource in changed:
+            earlier = changed[resource]
+            if earlier is None or fields is None or earlier & fields:
+                raise _inconsistent(record, f"it changes {resource} twice")
+            fields |= earlier
+        changed[resource] = fields
 
 
 def _inconsistent(record: JournalledPlan, reason: str) -> Declined:

@@ -248,7 +248,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         steps += restore.steps
         changes |= {change.resource: change for change in restore.changes}
         warnings += [*restore.warnings, *namesakes, *application_warnings(session, store, restore.steps)]
-        plan = plan._replace(summary=plan.summary + restore.summary)
+        plan = plan._replace(summary=plan.summary + restore.summary, not_undone=(*plan.not_undone, *planner.left_out))
     return plan._replace(steps=tuple(steps), changes=tuple(changes.values()), warnings=tuple(warnings))
 
 

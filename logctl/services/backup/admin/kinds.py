@@ -8,5 +8,11 @@ from logctl.services.backup.admin.refusals import refused_topics
 from logctl.services.backup.admin.restore_run import restore, ruled_steps
 
 BACKUP_TOPIC_KIND: Final = ResourceKind(
-    "backup-topic", actions=(restore,), check_new_plan=with_restores, check_aim=refused_topics, ruled_steps=ruled_steps
+    "backup-topic",
+    actions=(restore,),
+    check_new_plan=with_restores,
+    check_aim=refused_topics,
+    ruled_steps=ruled_steps,
+    changes_topics=True,
+    undo_restores_data=True,
 )

@@ -11,7 +11,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
 from logctl.admin.changes.state_check import agrees
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.configs.losses import inherited
+from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.restoring.guard import Protection, choose_protection
@@ -95,6 +95,7 @@ class TopicPlanner:
         self.saved = self._content.selected.saved
         self._extents = list(extents_of([self.saved]))
         self._warnings = list(self._content.selected.warnings)
+        self.left_out: list[str] = []
 
     def plan(self, location: StoreLocation, request: str = "") -> Plan:
         """Return the plan. Raises Declined if the name is taken or clients must stop first, and OperationFailed."""
@@ -167,7 +168,8 @@ class TopicPlanner:
             return {}
         session = self._session
         obstacles = group_obstacles(session.cluster, kinds, existing_groups(session, kinds), session.deadline)
-        self._warnings += [f"group {group} is not restored: {reason}" for group, reason in obstacles.items()]
+        self.left_out += [f"group {group} is not restored: {reason}" for group, reason in obstacles.items()]
+        self._warnings += self.left_out
         return {group: kind for group, kind in kinds.items() if group not in obstacles}
 
     def _readers(self) -> dict[str, str]:

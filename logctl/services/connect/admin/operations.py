@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
@@ -178,15 +178,9 @@ def _wants(names: Iterable[str]) -> SnapshotRequest:
 
 
 def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: SnapshotRequest) -> Plan:
-    steps = tuple(step for part in parts for step in part.steps)
-    return Plan(
-        f"{verb} {f'connector {names[0]}' if len(names) == 1 else counted(len(names), 'connector')}",
-        tuple(change for part in parts for change in part.changes),
-        steps,
-        () if steps else tuple(note for part in parts for note in part.notes) or ("no connector was selected",),
-        tuple(warning for part in parts for warning in part.warnings),
-        wants=wants,
-    )
+    named = f"connector {names[0]}" if len(names) == 1 else counted(len(names), "connector")
+    plan = merge_plans(f"{verb} {named}", parts)
+    return plan._replace(notes=() if plan.steps else plan.notes or ("no connector was selected",), wants=wants)
 
 
 def _failure_warnings(connector: Connector) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ from logctl.services.mirror.admin.states import (
     MirrorArguments,
     PlannedMirrorChange,
     failover_stage,
-    joined_plans,
+    irreversible_plan,
     mirror_resource,
     observe_mirrors,
 )
@@ -64,7 +64,7 @@ class DeleteMirror(NamedTuple):
         warnings = (_consequence(cluster, name, session.deadline),)
         changes = (Change(resource, before, None),)
         deletion = Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
-        return PlannedMirrorChange(joined_plans(title, [*self._held_back_plans(session), deletion]))
+        return PlannedMirrorChange(irreversible_plan(title, [*self._held_back_plans(session), deletion]))
 
     def _held_back_plans(self, session: Session) -> list[Plan]:
         """State that cannot be read prevents the deletion only with --apply; otherwise a consequence reports it."""

@@ -46,7 +46,7 @@ from logctl.services.mirror.admin.states import (
     failover_stage,
     failover_state,
     group_resource,
-    joined_plans,
+    irreversible_plan,
 )
 from logctl.services.mirror.admin.status import mirror_problems, reported_losses
 from logctl.services.mirror.model.account import AccountKind, AccountReason, ItemKey, SourceAccount
@@ -137,7 +137,7 @@ class FailOverMirror(NamedTuple):
             *held_back_plans(session, mirror.definition),
             _completion_plan(name, stage),
         ]
-        return PlannedMirrorChange(joined_plans(title, plans))
+        return PlannedMirrorChange(irreversible_plan(title, plans))
 
     def _decided_account(
         self, session: Session, mirror: FoundMirror, reading: Session | None

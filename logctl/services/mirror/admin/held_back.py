@@ -8,9 +8,10 @@ from typing import Final
 
 from logctl.admin.acls.acls import Grant, RevokeRules
 from logctl.admin.acls.rules import rule_of
-from logctl.admin.changes.operation import Operation, Plan, Risk
+from logctl.admin.changes.operation import Operation, Plan, Step
 from logctl.admin.changes.snapshot import merged, observe
 from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.configs.effects import ENFORCED_BEFORE
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity
@@ -179,17 +180,16 @@ def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) 
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
     operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
     return [
-        plan._replace(
-            steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan), risk=Risk.SAFE),), notes=(), warnings=()
-        )
+        plan._replace(steps=(_release_step(plan),), notes=(), warnings=())
         for plan in planned_operations(session, operations)
     ]
 
 
-def _settings_sentence(plan: Plan) -> str:
+def _release_step(plan: Plan) -> Step:
     topics = [change.resource.name for change in plan.changes]
     named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
-    return f"apply to {named} on the target cluster the source topic settings that the mirror has held back"
+    sentence = f"apply to {named} on the target cluster the source topic settings that the mirror has held back"
+    return plan.steps[0]._replace(sentence=sentence, arguments={**plan.steps[0].arguments, ENFORCED_BEFORE: True})
 
 
 def acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:

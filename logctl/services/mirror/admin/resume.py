@@ -27,7 +27,7 @@ from logctl.services.mirror.admin.setting_reports import copy_settings
 from logctl.services.mirror.admin.states import (
     MirrorArguments,
     PlannedMirrorChange,
-    joined_plans,
+    irreversible_plan,
     stop_resource,
     stop_state,
 )
@@ -90,7 +90,7 @@ class ResumeMirror(NamedTuple):
         )
         plans = [_stops_plan(mirror, stops, positions)._replace(notes=notes)]
         plans += [self.settings.plan(mirror, decided)] if decided else []
-        return PlannedMirrorChange(joined_plans(plans[0 if stops else -1].title, plans))
+        return PlannedMirrorChange(irreversible_plan(plans[0 if stops else -1].title, plans))
 
     def _chosen_stops(
         self, mirror: FoundMirror, known: set[TopicPartition], decided: list[str]

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from enum import IntEnum
 from typing import Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, merged, topics_of
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -59,16 +59,10 @@ class PlannedMirrorChange(NamedTuple):
         return self.planned
 
 
-def joined_plans(title: str, plans: Sequence[Plan]) -> Plan:
+def irreversible_plan(title: str, plans: Sequence[Plan]) -> Plan:
     """No step can be undone: without its deferred settings and ACLs, a target whose mirror has ended is unusable."""
-    return Plan(
-        title,
-        tuple(change for plan in plans for change in plan.changes),
-        tuple(step._replace(undo=None) for plan in plans for step in plan.steps),
-        tuple(note for plan in plans for note in plan.notes),
-        tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
-        wants=merged([plan.wants for plan in plans]),
-    )
+    plan = merge_plans(title, plans)
+    return plan._replace(steps=tuple(step._replace(undo=None) for step in plan.steps))
 
 
 def failover_stage(control: MirrorControl) -> FailoverStage:

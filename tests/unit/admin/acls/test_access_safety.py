@@ -1,10 +1,11 @@
 """The risk and the reach of ACLs, and the identity of a quota's address."""
 
 import pytest
+from support.fakes.assessed import assessed
 
 from logctl.admin.acls.acls import granting, revoking
 from logctl.admin.acls.rules import PrincipalsAndHosts, Rule, streams_rules
-from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.quotas.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject
 
@@ -14,7 +15,7 @@ from logctl.admin.quotas.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, 
 )
 def test_adding_any_deny_or_removing_any_acl_is_disruptive(permissions, risk):
     rules = [Rule("User:ann", "*", "topic", "orders", "literal", "read", permission) for permission in permissions]
-    grant, [revoke] = granting(rules), revoking(rules, None).steps
+    grant, revoke = assessed(Plan("", steps=(granting(rules), *revoking(rules, None).steps))).steps
     assert grant.risk is revoke.undo.risk is risk
     assert revoke.risk is grant.undo.risk is Risk.DISRUPTIVE
 

@@ -8,6 +8,7 @@ from support.fakes.fixed_results import fix_results, offline_session
 
 from logctl.admin.acls import access_settings, acls, consequences
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings
+from logctl.admin.acls.acls import RANGES
 from logctl.admin.acls.arguments import filter_of, preset_of, principals_of
 from logctl.admin.acls.explanations import acl_command
 from logctl.admin.acls.rules import (
@@ -22,7 +23,6 @@ from logctl.admin.acls.rules import (
     producer_rules,
     rule_of,
 )
-from logctl.admin.changes.acl_ranges import RANGES
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.common.errors import OperationFailed, UsageError

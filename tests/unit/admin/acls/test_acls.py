@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 
@@ -206,7 +207,7 @@ def names(plan: Plan) -> list[str]:
 
 def test_only_what_is_missing_is_granted_and_can_be_taken_back() -> None:
     there, missing = rule(), rule(operation="write")
-    plan = Grant((there, missing)).plan(seen(there))
+    plan = judged(Grant((there, missing)), seen(there))
     assert names(plan) == [str(missing)]
     assert plan.notes == (f"the ACL '{there}' already exists",)
     [step] = plan.steps
@@ -224,12 +225,12 @@ def test_what_is_there_already_is_nothing_to_do() -> None:
 
 
 def test_a_deny_rule_is_disruptive() -> None:
-    plan = Grant((rule(permission="deny"),)).plan(seen())
+    plan = judged(Grant((rule(permission="deny"),)), seen())
     assert (plan.risk, plan.warnings) == (Risk.DISRUPTIVE, ())
 
 
 def test_a_revocation_names_what_was_seen_and_nothing_else() -> None:
-    plan = Revoke(Filter(("User:bob",))).plan(seen(*RULES.values()))
+    plan = judged(Revoke(Filter(("User:bob",))), seen(*RULES.values()))
     assert names(plan) == [str(RULES["other"]), str(RULES["denied"])]
     [step] = plan.steps
     assert step.arguments == {"rules": [RULES["other"]._asdict(), RULES["denied"]._asdict()]}

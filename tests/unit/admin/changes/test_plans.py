@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
@@ -47,7 +48,7 @@ CREATED: list[tuple[CreateTopic, dict[str, Any], str]] = [
 
 @pytest.mark.parametrize(("operation", "after", "sentence"), CREATED)
 def test_creating_is_one_safe_step_whose_end_is_known(operation: CreateTopic, after: Any, sentence: str) -> None:
-    plan = operation.plan(snapshot())
+    plan = judged(operation, snapshot())
     assert [(str(change.resource), change.before, change.after) for change in plan.changes] == [
         ("topic a", None, after)
     ]
@@ -64,7 +65,7 @@ def test_creating_what_exists_is_refused_unless_that_is_accepted() -> None:
 
 def test_what_exists_in_another_shape_is_accepted_with_a_warning_for_each_difference() -> None:
     wanted = CreateTopic("a", 3, 1, {"retention.ms": "5", "cleanup.policy": "compact"}, if_not_exists=True)
-    plan = wanted.plan(snapshot(topic("a", 2, {"retention.ms": "7", "cleanup.policy": "compact"})))
+    plan = judged(wanted, snapshot(topic("a", 2, {"retention.ms": "7", "cleanup.policy": "compact"})))
     assert not plan.steps
     assert plan.warnings == (
         "topic a has partition count 2, not the requested 3",
@@ -100,7 +101,7 @@ def test_a_topic_that_may_not_be_looked_at_is_not_created_blindly() -> None:
 
 
 def test_deleting_is_destructive_and_holds_on_to_the_topic_that_was_seen() -> None:
-    plan = DeleteTopics(("a", "b")).plan(snapshot(topic("a", 2), topic("b")))
+    plan = judged(DeleteTopics(("a", "b")), snapshot(topic("a", 2), topic("b")))
     assert plan.risk is Risk.DESTRUCTIVE
     assert [step.sentence for step in plan.steps] == [
         "delete topic a, its 2 partitions and every record in it",
@@ -124,7 +125,7 @@ def test_deleting_what_does_not_exist_is_nothing_to_do_when_that_is_accepted() -
 
 
 def test_a_plan_can_be_written_down() -> None:
-    document = DeleteTopics(("a",)).plan(snapshot(topic("a"))).document()
+    document = judged(DeleteTopics(("a",)), snapshot(topic("a"))).document()
     assert document["cluster_id"] == "cluster"
     assert document["changes"][0]["after"] is None
     assert document["steps"][0] == {

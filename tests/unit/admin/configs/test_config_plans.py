@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.sessions import session_of
 from unit.admin.changes.test_plans import snapshot, topic
@@ -43,7 +44,7 @@ def seen(*configs: Config, entity: Entity = BROKER) -> Snapshot:
 
 def test_only_what_differs_becomes_a_step() -> None:
     wanted = ChangeSettings(BROKER, {"a": "1", "b": "2", "c": None, "d": None})
-    plan = wanted.plan(seen(config("a", "1"), config("b", "9"), config("c", "3"), config("d", "4", is_set=False)))
+    plan = judged(wanted, seen(config("a", "1"), config("b", "9"), config("c", "3"), config("d", "4", is_set=False)))
     [change] = plan.changes
     assert (str(change.resource), change.before, change.after) == (
         "broker 1",
@@ -69,10 +70,10 @@ def test_a_secret_is_neither_compared_nor_shown() -> None:
 
 
 def test_a_name_that_is_not_listed_is_doubted() -> None:
-    plan = ChangeSettings(BROKER, {"log.retention.sm": "1"}).plan(seen(config("log.retention.ms", "5")))
+    plan = judged(ChangeSettings(BROKER, {"log.retention.sm": "1"}), seen(config("log.retention.ms", "5")))
     assert plan.warnings == ("broker 1 lists no setting log.retention.sm; did you mean the setting log.retention.ms?",)
     assert plan.steps, "the cluster decides"
-    assert not ChangeSettings(ALL_BROKERS, {"x": "1"}).plan(seen(entity=ALL_BROKERS)).warnings
+    assert not judged(ChangeSettings(ALL_BROKERS, {"x": "1"}), seen(entity=ALL_BROKERS)).warnings
 
 
 def test_a_topic_that_does_not_exist_is_refused_with_near_names() -> None:
@@ -97,12 +98,12 @@ def test_wrong_arguments_are_refused_before_any_request(operation: ChangeSetting
 
 
 def test_partitions_are_added_up_to_a_total() -> None:
-    plan = AddPartitions("a", 5).plan(snapshot(topic("a", 3)))
+    plan = judged(AddPartitions("a", 5), snapshot(topic("a", 3)))
     [change] = plan.changes
     assert (change.before, change.after) == ({"partitions": 3}, {"partitions": 5})
     assert plan.steps[0].sentence == "add 2 partitions to topic a, which has 3"
     assert len(plan.warnings) == 1
-    assert AddPartitions("a", 3).plan(snapshot(topic("a", 3))).notes == ("topic a already has 3 partitions",)
+    assert judged(AddPartitions("a", 3), snapshot(topic("a", 3))).notes == ("topic a already has 3 partitions",)
 
 
 def test_partitions_never_become_fewer_nor_are_placed_by_half() -> None:
@@ -201,11 +202,11 @@ def test_a_secret_left_out_of_a_plan_s_file_is_not_sent_as_if_it_were_one() -> N
 
 def test_shorter_retention_is_warned_about_longer_is_not() -> None:
     now = seen(config("retention.ms", "1000"), entity=ORDERS)
-    assert ChangeSettings(ORDERS, {"retention.ms": "10"}).plan(now).warnings == (
+    assert judged(ChangeSettings(ORDERS, {"retention.ms": "10"}), now).warnings == (
         "a lower retention.ms permanently deletes records of topic orders beyond the new limit",
     )
-    assert not ChangeSettings(ORDERS, {"retention.ms": "-1"}).plan(now).warnings
-    assert not ChangeSettings(ORDERS, {"retention.ms": "2000"}).plan(now).warnings
+    assert not judged(ChangeSettings(ORDERS, {"retention.ms": "-1"}), now).warnings
+    assert not judged(ChangeSettings(ORDERS, {"retention.ms": "2000"}), now).warnings
 
 
 def test_a_logger_that_is_reset_still_reports_a_level() -> None:
@@ -334,24 +335,24 @@ COMPACTION = (
     ],
 )  # fmt: skip
 def test_settings_that_delete_records_need_confirmation(before: Any, edit: Any, warning: str | None) -> None:
-    plan = ChangeSettings(ORDERS, edit).plan(of_orders(**before))
+    plan = judged(ChangeSettings(ORDERS, edit), of_orders(**before))
     assert plan.warnings == (() if warning is None else (warning,))
     assert plan.risk is (Risk.SAFE if warning is None else Risk.DESTRUCTIVE)
 
 
 def test_undoing_to_a_shorter_retention_needs_confirmation_too() -> None:
-    [step] = ChangeSettings(ORDERS, {"retention.ms": "-1"}).plan(of_orders()).steps
+    [step] = judged(ChangeSettings(ORDERS, {"retention.ms": "-1"}), of_orders()).steps
     assert (step.risk, step.undo.risk) == (Risk.SAFE, Risk.DESTRUCTIVE)
 
 
 def test_a_rate_that_stops_replication_needs_confirmation() -> None:
     name = "leader.replication.throttled.rate"
-    plan = ChangeSettings(BROKER, {name: "10"}).plan(seen(config("a", "1")))
+    plan = judged(ChangeSettings(BROKER, {name: "10"}), seen(config("a", "1")))
     assert plan.risk is Risk.DISRUPTIVE
     assert plan.warnings == (
         f"{name} of 10 bytes per second practically stops replication; is a unit missing, as in 10MiB?",
     )
-    assert ChangeSettings(BROKER, {name: "10485760"}).plan(seen(config("a", "1"))).risk is Risk.SAFE
+    assert judged(ChangeSettings(BROKER, {name: "10485760"}), seen(config("a", "1"))).risk is Risk.SAFE
 
 
 @pytest.mark.parametrize("edit", [None, Subtract(("x",))])

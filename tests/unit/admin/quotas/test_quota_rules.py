@@ -3,6 +3,7 @@
 from unittest.mock import Mock
 
 import pytest
+from support.fakes.assessed import assessed, judged
 from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Risk
@@ -39,7 +40,7 @@ def seen(stored):
 )
 @pytest.mark.parametrize("operation", [ChangeQuota, lambda *quota: ImportQuotas((Quota(EVE, {}), Quota(*quota)))])
 def test_a_change_and_its_undo_have_exactly_the_named_limits(operation, before, wanted, risk, undo_risk):
-    plan = operation(ANN, wanted).plan(seen({ANN: before, USERS: {WRITE: 5}}))
+    plan = judged(operation(ANN, wanted), seen({ANN: before, USERS: {WRITE: 5}}))
     [step] = plan.steps
     assert step.arguments == {"entity": ANN.entity(), "limits": wanted}
     assert step.undo.arguments == {"entity": ANN.entity(), "limits": {key: before.get(key) for key in wanted}}
@@ -78,8 +79,8 @@ def test_an_empty_name_does_not_widen_the_quota():
 @pytest.mark.parametrize("name", ["User:ann", "ann*", "<default>", "ann,bob", "ann "])
 def test_a_misleading_name_is_a_warning_unless_limits_are_only_removed(name):
     subject = Subject((("user", name),))
-    assert ChangeQuota(subject, {READ: None, WRITE: 2048}).against({READ: 5}, None).warnings
-    assert not ChangeQuota(subject, {READ: None}).against({READ: 5}, None).warnings
+    assert assessed(ChangeQuota(subject, {READ: None, WRITE: 2048}).against({READ: 5}, None)).warnings
+    assert not assessed(ChangeQuota(subject, {READ: None}).against({READ: 5}, None)).warnings
 
 
 @pytest.fixture

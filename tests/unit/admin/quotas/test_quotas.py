@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
@@ -121,7 +122,7 @@ def test_what_kafka_would_refuse_is_found_before_any_request(subject: Subject, k
 
 def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
     wanted = {"producer_byte_rate": 2048.0, "consumer_byte_rate": 4096.0, "request_percentage": None}
-    plan = ChangeQuota(ALICE, wanted).plan(seen(ALICE, producer_byte_rate=1024.0, consumer_byte_rate=4096.0))
+    plan = judged(ChangeQuota(ALICE, wanted), seen(ALICE, producer_byte_rate=1024.0, consumer_byte_rate=4096.0))
     [change], [step] = plan.changes, plan.steps
     assert (change.before, change.after) == (
         {"limits": {"producer_byte_rate": 1024}},
@@ -144,11 +145,11 @@ def test_taking_the_last_limit_away_is_seen_as_done() -> None:
 
 
 def test_a_rate_of_a_few_bytes_is_doubted_and_needs_a_confirmation() -> None:
-    plan = ChangeQuota(ALICE, {"producer_byte_rate": 10.0}).plan(seen(ALICE))
+    plan = judged(ChangeQuota(ALICE, {"producer_byte_rate": 10.0}), seen(ALICE))
     assert plan.risk is Risk.DISRUPTIVE
     [warning] = plan.warnings
     assert "is a unit missing" in warning
-    assert ChangeQuota(ALICE, {"request_percentage": 10.0}).plan(seen(ALICE)).risk is Risk.SAFE
+    assert judged(ChangeQuota(ALICE, {"request_percentage": 10.0}), seen(ALICE)).risk is Risk.SAFE
 
 
 def test_an_import_sets_what_differs_and_leaves_the_rest() -> None:

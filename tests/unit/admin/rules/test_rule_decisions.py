@@ -5,10 +5,10 @@ from __future__ import annotations
 from itertools import product
 
 import pytest
+from support.fakes.assessed import assessed
 
-from logctl.admin.changes.operation import Step
-from logctl.admin.rules import topic_forecast
-from logctl.admin.rules.affected import affected_by_step, affected_by_transition
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.topic_transition import TopicState
 from logctl.admin.rules.conditions import TopicCondition, checked_expression
 from logctl.admin.rules.published import parsed_rules
 from logctl.admin.rules.rules_file import ProtectedResources, read_rules
@@ -76,6 +76,10 @@ def test_a_rule_that_would_not_work_is_an_error(tmp_path, text, fault):
         read_rules(str(tmp_path / "rules.yaml"))
 
 
+ALLOW = {"principal": "User:u", "host": "*", "resource_type": "topic", "resource_name": "a"}
+ALLOW |= {"pattern_type": "literal", "operation": "read", "permission": "allow"}
+
+
 @pytest.mark.parametrize(
     ("action", "arguments", "expected"),
     [
@@ -83,24 +87,23 @@ def test_a_rule_that_would_not_work_is_an_error(tmp_path, text, fault):
         ("partition.elect", {"kind": "preferred", "partitions": [["a", 0]]}, []),
         ("tier.configure", {"kind": "topic", "name": "a", "changes": {"x": "1"}}, [("topic", "a", False)]),
         ("group.set_offsets", {"group": "g", "offsets": [["a", 0, None]]}, [("group", "g", True)]),
-        ("acl.revoke", {"rules": [{"principal": "User:u", "permission": "allow"}]}, [("user", "u", False)]),
-        ("acl.grant", {"rules": [{"principal": "User:u", "permission": "allow"}]}, []),
+        ("acl.revoke", {"rules": [ALLOW]}, [("user", "u", False)]),
+        ("acl.grant", {"rules": [ALLOW]}, []),
         ("connector.delete", {"name": "c"}, [("connector", "c", True)]),
         ("schema-import.revert", {"added": [["s", 1, 7]]}, [("subject", "s", True)]),
         ("registry.mode", {"subject": None}, []),
     ],
 )
 def test_steps_affect_the_resources_of_their_arguments(action, arguments, expected):
-    assert [entry[:3] for entry in affected_by_step(Step(action, "", arguments))] == expected
+    effects = assessed(Plan("", steps=(Step(action, "", arguments),))).effects
+    assert [(*effect.resource, effect.deletes) for effect in effects if effect.resource] == expected
 
 
 @pytest.mark.parametrize(("replicas", "factors"), [([4, 5], []), ([1, 2, 3], []), ([1], [1])])
-def test_only_a_move_that_drops_replicas_affects_a_topic(monkeypatch, replicas, factors):
-    topics = {"a": topic_forecast._ForecastTopic("a", 2, {0: 2, 1: 2}, {})}
-    monkeypatch.setattr(topic_forecast, "_observed", lambda session, names: topics)
-    steps = [Step("replicas.move", "", {"partitions": [["a", 1, replicas]]})]
-    transitions = topic_forecast.TopicForecast(None, steps).advance(steps)
-    assert [entry.after["replication_factor"] for entry in transitions if [*affected_by_transition(entry)]] == factors
+def test_only_a_move_that_drops_replicas_affects_a_topic(replicas, factors):
+    step = Step("replicas.move", "", {"partitions": [["a", 1, replicas]]})
+    plan = assessed(Plan("", steps=(step,)), topics=[TopicState("a", 2, 2, {0: (1, 2), 1: (2, 3)})])
+    assert [plan.transitions[0].after.replication_factor for effect in plan.effects if effect.resource] == factors
 
 
 def test_a_match_as_a_regular_expression_is_explained():

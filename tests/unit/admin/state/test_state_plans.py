@@ -7,6 +7,7 @@ from textwrap import dedent
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 from unit.admin.changes.test_plans import topic
 
 from logctl.admin.acls import acls
@@ -91,7 +92,7 @@ def test_what_is_missing_is_created_and_what_differs_is_changed_as_one_change_of
 
 
 def test_what_is_as_declared_is_nothing_to_do() -> None:
-    plan = state(TOPICS).plan(seen(topic("a-1", 3, {"retention.ms": "5"}), topic("a-2", 9, {"x": "1"})))
+    plan = judged(state(TOPICS), seen(topic("a-1", 3, {"retention.ms": "5"}), topic("a-2", 9, {"x": "1"})))
     assert (plan.steps, plan.warnings, plan.notes) == ((), (), ("the cluster already matches the state files",))
 
 
@@ -99,7 +100,7 @@ LIVE = (topic("a-1", 3, {"retention.ms": "5", "segment.ms": "9"}), topic("a-2"),
 
 
 def test_undeclared_things_are_reported_and_kept() -> None:
-    plan = state(TOPICS).plan(seen(*LIVE))
+    plan = judged(state(TOPICS), seen(*LIVE))
     assert not plan.steps
     assert plan.warnings == (
         "setting segment.ms=9 of topic a-1 is not declared in the state files; --delete would delete it",
@@ -109,7 +110,7 @@ def test_undeclared_things_are_reported_and_kept() -> None:
 
 
 def test_delete_removes_undeclared_things_of_the_scope_only() -> None:
-    plan = state(TOPICS, delete=True).plan(seen(*LIVE))
+    plan = judged(state(TOPICS, delete=True), seen(*LIVE))
     assert sentences(plan) == [
         "reset segment.ms to the default on topic a-1",
         "delete topic a-3, its 1 partition and every record in it",
@@ -152,7 +153,7 @@ def test_what_lies_in_two_scopes_is_refused() -> None:
 
 def test_an_unknown_setting_causes_a_warning() -> None:
     text = "owner: a\ntopics: [{name: a-2, configs: {retention.sm: 5}}]\n"
-    plan = state(text).plan(seen(*LIVE, settings=("retention.ms", "segment.ms")))
+    plan = judged(state(text), seen(*LIVE, settings=("retention.ms", "segment.ms")))
     [warning] = plan.warnings
     assert warning == "s.yaml:2: topics of this cluster have no setting retention.sm; did you mean retention.ms?"
 
@@ -160,9 +161,9 @@ def test_an_unknown_setting_causes_a_warning() -> None:
 def test_the_state_of_a_topic_without_access_is_not_guessed() -> None:
     denied = {"a-1": OperationFailed("topic a-1: TOPIC_AUTHORIZATION_FAILED")}
     with pytest.raises(OperationFailed, match="TOPIC_AUTHORIZATION_FAILED"):
-        state(TOPICS).plan(seen(topic("a-2"))._replace(failures=denied))
+        judged(state(TOPICS), seen(topic("a-2"))._replace(failures=denied))
     strange = {"b-1": OperationFailed("topic b-1: TOPIC_AUTHORIZATION_FAILED")}
-    assert state(TOPICS).plan(seen(*LIVE[:3])._replace(failures=strange)).warnings
+    assert judged(state(TOPICS), seen(*LIVE[:3])._replace(failures=strange)).warnings
 
 
 ACCESS = """
@@ -175,7 +176,7 @@ ACCESS = """
 
 
 def test_users_acls_and_quotas_are_made_in_that_order() -> None:
-    plan = state(ACCESS).plan(seen())
+    plan = judged(state(ACCESS), seen())
     assert [step.action for step in plan.steps] == ["user.set", "acl.grant", "quota.change"]
     assert plan.steps[0].arguments["password_from"] == "env:A"
     assert {look.kind for look in plan.wants.resources} == {"user", "acl", "quota"}
@@ -196,7 +197,7 @@ def strange_world() -> Snapshot:
 
 
 def test_undeclared_access_is_reported_by_kind() -> None:
-    plan = state(ACCESS).plan(strange_world())
+    plan = judged(state(ACCESS), strange_world())
     assert not plan.steps
     assert [warning.split(";")[0] for warning in plan.warnings] == [
         "a cluster does not reveal passwords, so those declared for a-app were not compared",
@@ -262,11 +263,11 @@ THROTTLED = {"leader.replication.throttled.replicas": "0:1", "follower.replicati
 def test_settings_of_a_running_reassignment_are_not_declared() -> None:
     there = topic("a-1", configs={"segment.ms": "9", **THROTTLED})
     text = "owner: a\ntopics: [{name: a-1, configs: {segment.ms: 9}}]\n"
-    plan = state(text, delete=True).plan(seen(there))
+    plan = judged(state(text, delete=True), seen(there))
     assert (plan.steps, plan.warnings) == ((), ())
     assert topic_document(there)["configs"] == {"segment.ms": "9"}
     declared = "owner: a\ntopics: [{name: a-1, configs: {leader.replication.throttled.replicas: '0:9'}}]\n"
-    plan = state(declared).plan(seen(there))
+    plan = judged(state(declared), seen(there))
     assert plan.steps == ()
     assert plan.warnings[0] == (
         "s.yaml:2: leader.replication.throttled.replicas is a temporary reassignment throttle and is not applied; "
@@ -276,11 +277,11 @@ def test_settings_of_a_running_reassignment_are_not_declared() -> None:
 
 def test_shorter_retention_and_more_partitions_need_confirmation() -> None:
     shorter = state("owner: a\ntopics: [{name: a-1, configs: {retention.ms: 1h}}]\n")
-    plan = shorter.plan(seen(topic("a-1", configs={"retention.ms": "7200000"})))
+    plan = judged(shorter, seen(topic("a-1", configs={"retention.ms": "7200000"})))
     assert plan.risk is Risk.DESTRUCTIVE
     assert plan.warnings == ("a lower retention.ms permanently deletes records of topic a-1 beyond the new limit",)
     more = state("owner: a\ntopics: [{name: a-1, partitions: 3}]\n")
-    assert more.plan(seen(topic("a-1", 2))).risk is Risk.DISRUPTIVE
+    assert judged(more, seen(topic("a-1", 2))).risk is Risk.DISRUPTIVE
 
 
 @pytest.mark.parametrize(
@@ -295,7 +296,7 @@ def test_shorter_retention_and_more_partitions_need_confirmation() -> None:
 )
 def test_an_existing_credential_is_set_or_reported(fields, set_passwords, iterations) -> None:
     declared = state(f"owner: a\nusers: [{{name: x, {fields}}}]")._replace(set_passwords=set_passwords)
-    plan = declared.plan(seen(logins={"x": ["SCRAM-SHA-256", "SCRAM-SHA-512"]}))
+    plan = judged(declared, seen(logins={"x": ["SCRAM-SHA-256", "SCRAM-SHA-512"]}))
     assert [step.arguments["iterations"] for step in plan.steps] == iterations
     assert plan.warnings or "passwords of" in plan.notes[0]
     assert "matches" not in "".join(plan.notes)
@@ -303,7 +304,7 @@ def test_an_existing_credential_is_set_or_reported(fields, set_passwords, iterat
 
 def test_the_drift_check_names_settings_that_it_does_not_compare() -> None:
     declared = state("owner: a\ntopics: [{name: a}, {name: b}]")._replace(delete=True)
-    plan = declared.plan(seen(topic("a", configs={"segment.ms": "9"}), topic("b")))
+    plan = judged(declared, seen(topic("a", configs={"segment.ms": "9"}), topic("b")))
     assert any(warning.startswith("the settings of a are") for warning in plan.warnings)
     assert "matches" not in "".join(plan.notes)
 

@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
@@ -33,7 +34,7 @@ LEADERLESS = partition(3, None, (2, 3), (2,))
 
 
 def test_the_preferred_replica_becomes_leader_where_it_is_not() -> None:
-    plan = Elect(ElectionType.PREFERRED, {"a": (0, 1)}).plan(snapshot(LED_BY_PREFERRED, LED_BY_OTHER))
+    plan = judged(Elect(ElectionType.PREFERRED, {"a": (0, 1)}), snapshot(LED_BY_PREFERRED, LED_BY_OTHER))
     assert [(str(one.resource), one.before, one.after) for one in plan.changes] == [
         ("partition a:1", {"leader": 1}, {"leader": 2})
     ]
@@ -52,7 +53,7 @@ def test_where_the_preferred_replica_leads_there_is_nothing_to_do() -> None:
 
 
 def test_of_the_whole_cluster_those_without_a_candidate_are_left_with_a_warning() -> None:
-    plan = Elect(ElectionType.PREFERRED).plan(snapshot(LED_BY_OTHER, PREFERRED_OUT_OF_SYNC))
+    plan = judged(Elect(ElectionType.PREFERRED), snapshot(LED_BY_OTHER, PREFERRED_OUT_OF_SYNC))
     assert plan.warnings == ("partition a:2: the preferred leader, broker 3, is not in sync",)
     assert plan.steps[0].arguments["partitions"] == [["a", 1]]
 
@@ -69,7 +70,7 @@ def test_when_there_is_no_candidate_at_all_that_is_a_failure(places: Any) -> Non
 
 
 def test_an_unclean_election_warns_of_lost_records() -> None:
-    plan = Elect(ElectionType.UNCLEAN, {"a": None}).plan(snapshot(LED_BY_PREFERRED, LEADERLESS, alive=(3,)))
+    plan = judged(Elect(ElectionType.UNCLEAN, {"a": None}), snapshot(LED_BY_PREFERRED, LEADERLESS, alive=(3,)))
     assert plan.risk is Risk.DESTRUCTIVE
     assert (
         plan.steps[0].sentence

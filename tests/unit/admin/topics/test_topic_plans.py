@@ -6,6 +6,7 @@ import re
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
@@ -39,7 +40,7 @@ def sentences(plan: Any) -> list[str]:
 
 
 def test_undoing_a_creation_deletes_the_topic_with_its_records() -> None:
-    [step] = CreateTopic("a", 3).plan(snapshot()).steps
+    [step] = judged(CreateTopic("a", 3), snapshot()).steps
     assert step.undo is not None
     assert (step.undo.action, dict(step.undo.arguments), step.undo.risk) == (
         "topic.delete",
@@ -116,7 +117,7 @@ def test_a_clone_may_differ_in_given_settings() -> None:
 
 def test_throttles_of_a_move_are_not_taken_over() -> None:
     throttled = {"leader.replication.throttled.replicas": "0:1", "retention.ms": "7"}
-    plan = CloneTopic("a", "b").plan(snapshot(topic("a", 1, throttled)))
+    plan = judged(CloneTopic("a", "b"), snapshot(topic("a", 1, throttled)))
     assert plan.changes[0].after == {"partitions": 1, "replication_factor": 1, "configs": {"retention.ms": "7"}}
     assert any(
         "leader.replication.throttled.replicas of topic a: this setting is a temporary reassignment throttle" in warning
@@ -157,8 +158,8 @@ def test_a_pattern_shows_what_it_matched() -> None:
 def test_a_pattern_without_a_match_is_refused_unless_if_exists(given: dict[str, Any]) -> None:
     [pattern] = given.get("patterns", (given.get("regex"),))
     with pytest.raises(OperationFailed, match=rf"no topic matches {re.escape(pattern)}$"):
-        DeleteTopics((), **given).plan(THERE)
-    assert DeleteTopics((), if_exists=True, **given).plan(THERE).warnings == (f"no topic matches {pattern}",)
+        judged(DeleteTopics((), **given), THERE)
+    assert judged(DeleteTopics((), if_exists=True, **given), THERE).warnings == (f"no topic matches {pattern}",)
 
 
 @pytest.mark.parametrize(
@@ -177,13 +178,13 @@ def test_topic_takes_names_and_expressions_joined_by_commas_as_apaches_tools_do(
 
 
 def test_the_clusters_own_topics_are_left_by_patterns_and_refused_by_name() -> None:
-    plan = DeleteTopics((), patterns=("*",)).plan(THERE)
+    plan = judged(DeleteTopics((), patterns=("*",)), THERE)
     assert [str(change.resource) for change in plan.changes] == ["topic a1", "topic a2", "topic b"]
     assert plan.notes == ("topic __own is an internal topic and is skipped",)
     with pytest.raises(Declined, match="topic __own is an internal topic") as caught:
-        DeleteTopics(("a1", "__own")).plan(THERE)
+        judged(DeleteTopics(("a1", "__own")), THERE)
     assert "--internal" in caught.value.hint
-    assert DeleteTopics(("__own",), internal=True).plan(THERE).warnings == ("topic __own is an internal topic",)
+    assert judged(DeleteTopics(("__own",), internal=True), THERE).warnings == ("topic __own is an internal topic",)
 
 
 def test_nothing_named_is_refused() -> None:

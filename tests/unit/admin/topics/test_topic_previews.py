@@ -4,31 +4,24 @@ from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.fixed_results import fix_results, setting
+from support.fakes.assessed import assessed, judged
+from support.fakes.fixed_results import fix_results
 from unit.admin.topics.test_topic_plans import snapshot, topic
 from unit.admin.topics.test_topic_rules import BYTES, MS, POLICY, TIERED, changed
 from unit.admin.topics.test_trim_plans import snapshot as logs
 
-from logctl.admin.changes.operation import Risk, Step
 from logctl.admin.consequences import deletions, retention, service_topics
 from logctl.admin.consequences.readers import Unread
 from logctl.admin.topics.changes import AddPartitions, DeleteTopics
 from logctl.admin.topics.delete_records import Trim
 from logctl.admin.topics.streams_ownership import CHANGELOG
 from logctl.admin.topics.unread import UnreadCount
-from logctl.client.admin.configs import Entity
 from logctl.client.positions import Range
 from logctl.common.errors import AccessDenied
 
 A0, A1 = ("a", 0), ("a", 1)
 NO_READERS = Mock(unread=lambda _: Unread({}, ""), of_topic=lambda _: {})
 TRIM, GROWTH = Trim({A0: 1}).plan(logs(a_0=(0, 9, 1))), AddPartitions("a", 2).plan(snapshot(topic("a")))
-
-
-def destructive(name, **pairs):
-    plan = changed(name, **pairs)
-    about = tuple(change.resource for change in plan.changes)
-    return plan._replace(steps=tuple(Step("config.change", "", {}, risk, about) for risk in Risk))
 
 
 @pytest.mark.parametrize(
@@ -52,7 +45,6 @@ def test_a_retention_estimate_covers_the_whole_log_or_is_unknown(monkeypatch, na
         one_reading=nullcontext(),
         connect_ahead=None,
         GroupPositions=NO_READERS,
-        describe_each=Mock(answers={Entity("topic", "a"): [setting(name, "-1")]}),
         _logs=({TIERED: "true"}, {A0: 100, A1: 100}, 10),
         remote_parts={A0: Mock(remote_only_bytes=remote_bytes)},
         ranges={A0: Range(5, 15), A1: Range(0, 10)},
@@ -61,7 +53,7 @@ def test_a_retention_estimate_covers_the_whole_log_or_is_unknown(monkeypatch, na
     monkeypatch.setattr(retention, "together", lambda _, *reads: [read() for read in reads])
     if remote_bytes == "denied":
         monkeypatch.setattr(retention, "_logs", Mock(side_effect=AccessDenied("denied")))
-    [row] = retention.of_retention(destructive(name, a=("-1", limit)), Mock(cluster=Mock(leaders=[A0, A1])))
+    [row] = retention.of_retention(changed(name, a=("-1", limit)), Mock(cluster=Mock(leaders=[A0, A1])))
     assert (row.fields.get("records"), bool(row.replaces)) == (records, bool(records))
     assert (row.severity.name == "WARNING") == bool(records)
 
@@ -93,7 +85,7 @@ def test_any_use_of_a_deleted_topic_is_a_warning(monkeypatch, use):
         recent_writes={"a": Mock(last_ms=0, _asdict=dict)} if use == "written" else {},
         creates_topics=False,
     )
-    rows = deletions.of_deleted_topics(DeleteTopics(("a",)).plan(snapshot(topic("a"))), Mock())
+    rows = deletions.of_deleted_topics(judged(DeleteTopics(("a",)), snapshot(topic("a"))), Mock())
     assert any(row.severity.name == "WARNING" for row in rows) == (use != "none")
 
 
@@ -115,11 +107,11 @@ def test_lost_records_of_a_service_are_a_warning(monkeypatch, plan, warnings):
 @pytest.mark.parametrize(
     ("plan", "role", "warnings"),
     [
-        (TRIM, CHANGELOG, 1),
-        (TRIM, "repartition", 0),
+        (assessed(TRIM), CHANGELOG, 1),
+        (assessed(TRIM), "repartition", 0),
         (GROWTH, "repartition", 1),
-        (destructive(BYTES, a=(None, "1")), CHANGELOG, 1),
-        (destructive(POLICY, a=("compact", None)), CHANGELOG, 1),
+        (changed(BYTES, a=(None, "1")), CHANGELOG, 1),
+        (changed(POLICY, a=("compact", None)), CHANGELOG, 1),
         (changed(MS, a=("1", "2")), CHANGELOG, 0),
     ],
 )

@@ -4,12 +4,13 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from support.fakes.assessed import judged
 from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 from unit.admin.topics.test_trim_plans import snapshot as logs
 
-from logctl.admin.changes.operation import Change, Plan, Risk
-from logctl.admin.changes.snapshot import Partition, Resource, SnapshotRequest, merged
+from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.snapshot import Partition, SnapshotRequest, merged
 from logctl.admin.configs.changes import Append, ChangeSettings, Subtract
 from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes
 from logctl.admin.consequences import elections, topics
@@ -60,8 +61,9 @@ MIN_ISR, RATE = "min.insync.replicas", "follower.replication.throttled.rate"
     ],
 )
 def test_a_setting_and_its_undo_each_have_their_risk(entity, before, edits, risk, undo_risk):
-    seen = snapshot(settings={entity: [setting(*item) for item in before.items()]})
-    [step] = ChangeSettings(entity, edits).plan(seen).steps
+    unset = {f"log.{MS}": None} if entity == BROKER else {}
+    seen = snapshot(settings={entity: [setting(*item) for item in (unset | before).items()]})
+    [step] = judged(ChangeSettings(entity, edits), seen).steps
     assert (step.risk, step.undo.risk) == (risk, undo_risk)
     assert step.undo.arguments["changes"] == {name: before.get(name) for name in edits}
 
@@ -70,13 +72,13 @@ def test_a_setting_and_its_undo_each_have_their_risk(entity, before, edits, risk
 def test_an_unset_retention_falls_to_the_nearest_layer_in_its_unit(own, risk):
     layers = Layer(MS, own, "topic"), Layer("log.retention.hours", "1", "broker"), Layer(MS, "-1", "default")
     seen = snapshot(settings={A: [setting(MS, own)._replace(layers=layers)]})
-    assert ChangeSettings(A, {MS: None}).plan(seen).risk is risk
+    assert judged(ChangeSettings(A, {MS: None}), seen).risk is risk
 
 
 @pytest.mark.parametrize(("first", "second"), [(A, B), (B, A)])
 def test_a_change_of_several_topics_has_the_highest_risk(first, second):
     seen = snapshot(settings={A: [setting(MS, "1")], B: [setting(MS, "9")]})
-    plan = ChangeSettings(first, {MS: "5"}, (second,)).plan(seen)
+    plan = judged(ChangeSettings(first, {MS: "5"}, (second,)), seen)
     [step], [warning] = plan.steps, plan.warnings
     assert (step.risk, step.undo.risk, step.about) == (DESTRUCTIVE, DESTRUCTIVE, (first, second))
     assert "topic b" in warning
@@ -107,11 +109,11 @@ def test_a_size_limit_deletes_a_single_segment_whole(size, deleted, awaiting):
 )
 def test_a_new_topic_with_a_suspect_limit_has_a_warning(configs, warnings):
     both = CombinedOperation("create", (CreateTopic("a"), CreateTopic("b", configs=configs)))
-    assert len(both.plan(snapshot()).warnings) == warnings
+    assert len(judged(both, snapshot()).warnings) == warnings
 
 
 def test_an_accepted_existing_topic_has_a_warning_for_each_difference():
-    plan = CreateTopic("a", 2, 3, {MS: "1", BYTES: "2"}, if_not_exists=True).plan(snapshot(topic("a", 1, {MS: "1"})))
+    plan = judged(CreateTopic("a", 2, 3, {MS: "1", BYTES: "2"}, if_not_exists=True), snapshot(topic("a", 1, {MS: "1"})))
     assert (plan.steps, len(plan.warnings)) == ((), 3)
 
 
@@ -161,14 +163,14 @@ def test_a_topic_of_coordinators_cannot_grow_on_logctl_nodes(name):
 @pytest.mark.parametrize(("given", "groups"), [(None, "empty"), ("none", "none")])
 def test_an_alteration_keeps_all_warnings_and_starts_groups_in_new_partitions_only(given, groups):
     seen = snapshot(topic("a", 2)._replace(leaving={1: (2,)}), settings={A: [setting(MS, "9")]})
-    plan = AlterTopic("a", 3, ((1,),), {MS: "1"}, given).plan(seen)
+    plan = judged(AlterTopic("a", 3, ((1,),), {MS: "1"}, given), seen)
     assert plan.steps[0].arguments == {"name": "a", "total": 3, "assignment": [[1]], "first": 2, "start_groups": groups}
     assert ([step.risk for step in plan.steps], len(plan.warnings)) == ([DISRUPTIVE, DESTRUCTIVE], 2)
 
 
 @pytest.mark.parametrize("operation", [DeleteTopics(("a",)), DeleteTopics((), regex="a|__a")])
 def test_a_deletion_takes_whole_names_and_records_the_topic_id(operation):
-    plan = operation.plan(snapshot(*map(topic, ["a", "ab", "ba", "A", "__a"])))
+    plan = judged(operation, snapshot(*map(topic, ["a", "ab", "ba", "A", "__a"])))
     [step], [change] = plan.steps, plan.changes
     assert (step.risk, step.arguments) == (DESTRUCTIVE, {"name": "a", "id": change.before["id"]})
 
@@ -221,14 +223,14 @@ def test_a_repeated_creation_claims_only_an_identical_topic(monkeypatch, found, 
 def test_a_trim_changes_only_the_policies_that_it_needs_or_has_left_open():
     compacted = {name: CompactedTopic(name, {MS: name}, name == "d") for name in "bcd"}
     cuts = {("a", 0): 6, ("b", 0): 6, ("c", 0): 5, ("d", 0): 5}
-    plain, trim, *restores = Trim(cuts, compacted).plan(logs(**{f"{name}_0": (5, 9, 1) for name in "abcd"})).steps
+    plain, trim, *restores = judged(Trim(cuts, compacted), logs(**{f"{name}_0": (5, 9, 1) for name in "abcd"})).steps
     assert plain.arguments == {"cuts": [["a", 0, 6]]}
     assert (trim.risk, trim.arguments) == (DESTRUCTIVE, {"cuts": [["b", 0, 6]], "own_settings": {MS: "b"}})
     assert [step.arguments["own"] for step in restores] == [{MS: "b"}, {MS: "d"}]
 
 
 def test_emptying_many_partitions_keeps_the_warning():
-    plan = Trim({("a", n): 9 for n in range(6)}).plan(logs(**{f"a_{n}": (5, 9, 1) for n in range(6)}))
+    plan = judged(Trim({("a", n): 9 for n in range(6)}), logs(**{f"a_{n}": (5, 9, 1) for n in range(6)}))
     assert plan.warnings == ("every record of 6 partitions will be deleted",)
 
 
@@ -267,10 +269,12 @@ def test_an_unknown_min_isr_is_never_the_default(monkeypatch):
             min_isr.min_isr_for_checks(None, "abcd", None)
 
 
-def changed(name, **pairs):
-    """Return a plan that changes one setting: each topic has its old and its new value."""
-    states = {topic: [{"configs": {name: value}} for value in pair] for topic, pair in pairs.items()}
-    return Plan("change", tuple(Change(Resource("topic", topic), *pair) for topic, pair in states.items()))
+def changed(name, default=None, factor=1, **pairs):
+    """Return the assessed plan that changes one setting: each topic has its old and its new value."""
+    settings = {Entity("topic", key): [setting(name, old, default)] for key, (old, _) in pairs.items()}
+    seen = snapshot(*(topic(key, replicas=factor) for key in pairs), settings=settings)
+    edits = (ChangeSettings(Entity("topic", key), {name: new}) for key, (_, new) in pairs.items())
+    return judged(CombinedOperation("change", tuple(edits)), seen)
 
 
 def test_a_planned_min_isr_is_the_new_value():
@@ -288,20 +292,19 @@ def test_a_planned_min_isr_is_the_new_value():
     ],
 )
 def test_a_min_isr_without_a_spare_replica_is_a_warning(monkeypatch, factor, minimum, severity, text):
-    described = Mock(answers={A: [setting(MIN_ISR, "9", "2")], BROKER: [setting(MIN_ISR, "2")]})
-    fix_results(monkeypatch, topics, describe_each=described, observe=snapshot(topic("a", replicas=factor)))
+    defaults = snapshot(settings={BROKER: [setting(MIN_ISR, "2")]})
     fix_results(monkeypatch, topics, description_of=Mock(topic_setting=lambda _: Mock(obstacle="")))
-    creation = CreateTopic("a", 1, factor, {MIN_ISR: minimum} if minimum else {}).plan(snapshot())
-    for plan in (creation, changed(MIN_ISR, a=("9", minimum))):
+    creation = judged(CreateTopic("a", 1, factor, {MIN_ISR: minimum} if minimum else {}), defaults)
+    for plan in (creation, changed(MIN_ISR, "2", factor, a=("9", minimum))):
         [row] = topics.of_write_tolerance(plan, Mock(cluster=Mock(brokers=[1, 2, 3])))
         assert (row.severity.name, text in row.message) == (severity, True)
 
 
+@pytest.mark.parametrize("name", ["max.message.bytes", "segment.bytes"])
 @pytest.mark.parametrize("limit", ["10", None])
 @pytest.mark.parametrize(
     ("largest", "kind"), [({"a": 10}, "batches-fit"), ({"a": 11}, "batches-refused"), ({}, "unknown")]
 )
-def test_a_lower_batch_limit_is_compared_with_recent_batches(monkeypatch, limit, largest, kind):
-    fix_results(monkeypatch, topics, describe_each=Mock(answers={A: [setting("max.message.bytes", "20", "10")]}))
+def test_a_lower_batch_limit_is_compared_with_recent_batches(monkeypatch, name, limit, largest, kind):
     monkeypatch.setattr("logctl.admin.topics.recent_batches.largest_batches", lambda *_: largest)
-    assert [row.kind for row in topics.of_batch_limit(changed("max.message.bytes", a=("20", limit)), Mock())] == [kind]
+    assert [row.kind for row in topics.of_batch_limit(changed(name, "10", a=("20", limit)), Mock())] == [kind]

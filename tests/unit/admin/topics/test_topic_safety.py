@@ -1,6 +1,7 @@
 """The risk of added partitions, and the rules of compaction triggers."""
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
@@ -11,7 +12,7 @@ from logctl.common.errors import Declined, OperationFailed
 
 def growth(name, leaving=None):
     topic = Topic(name, bytes(16), False, (Partition(0, 1, 0, (1, 2), (1, 2), ()),), leaving=leaving)
-    return AddPartitions(name, 2).plan(Snapshot(topics={name: topic}))
+    return judged(AddPartitions(name, 2), Snapshot(topics={name: topic}))
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
@@ -23,7 +24,7 @@ def snapshot(**held: tuple[int, int, int | None]) -> Snapshot:
 
 
 def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
-    plan = Trim({("a", 0): 30, ("a", 1): 10}).plan(snapshot(a_0=(10, 110, 1000), a_1=(0, 20, 500)))
+    plan = judged(Trim({("a", 0): 30, ("a", 1): 10}), snapshot(a_0=(10, 110, 1000), a_1=(0, 20, 500)))
     assert plan.title == "delete records from 2 partitions of topic a"
     [step] = plan.steps
     assert (
@@ -40,7 +41,7 @@ def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
 
 
 def test_each_topic_is_a_step_of_its_own() -> None:
-    plan = Trim({("a", 0): 5, ("b", 0): 5}).plan(snapshot(a_0=(0, 5, None), b_0=(0, 6, None)))
+    plan = judged(Trim({("a", 0): 5, ("b", 0): 5}), snapshot(a_0=(0, 5, None), b_0=(0, 6, None)))
     assert [step.sentence for step in plan.steps] == [
         "delete 5 records of topic a: partition 0 before offset 5",
         "delete 5 records of topic b: partition 0 before offset 5",

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 from support.sessions import session_of
 
 from logctl.admin.changes.operation import Risk
@@ -33,7 +34,7 @@ def seen(**mechanisms: list[str]) -> Snapshot:
 
 
 def test_a_user_is_created_and_can_be_taken_back() -> None:
-    plan = CreateUser("alice", HIDDEN).plan(seen())
+    plan = judged(CreateUser("alice", HIDDEN), seen())
     [change], [step] = plan.changes, plan.steps
     assert (change.before, change.after) == (None, {"mechanisms": {"SCRAM-SHA-256": 8192}})
     assert (step.action, step.risk) == ("user.set", Risk.SAFE)
@@ -70,13 +71,13 @@ def test_what_exists_is_not_created_again_and_what_does_not_is_not_altered() -> 
 
 
 def test_a_password_change_is_disruptive_and_has_no_undo() -> None:
-    plan = AlterUser("alice", HIDDEN).plan(seen(alice=["SCRAM-SHA-256"]))
+    plan = judged(AlterUser("alice", HIDDEN), seen(alice=["SCRAM-SHA-256"]))
     assert (plan.risk, plan.steps[0].undo) == (Risk.DISRUPTIVE, None)
     assert plan.warnings
 
 
 def test_a_password_for_another_mechanism_is_safe() -> None:
-    plan = AlterUser("alice", HIDDEN._replace(mechanism="SCRAM-SHA-512")).plan(seen(alice=["SCRAM-SHA-256"]))
+    plan = judged(AlterUser("alice", HIDDEN._replace(mechanism="SCRAM-SHA-512")), seen(alice=["SCRAM-SHA-256"]))
     assert plan.risk is Risk.SAFE
     assert plan.steps[0].undo is not None
     assert plan.changes[0].before == {"mechanisms": {"SCRAM-SHA-512": None}}
@@ -84,15 +85,15 @@ def test_a_password_for_another_mechanism_is_safe() -> None:
 
 def test_deleting_removes_all_or_one_of_the_mechanisms() -> None:
     both = seen(alice=["SCRAM-SHA-256", "SCRAM-SHA-512"])
-    whole = DeleteUser("alice").plan(both)
+    whole = judged(DeleteUser("alice"), both)
     assert (whole.risk, whole.changes[0].after) == (Risk.DESTRUCTIVE, None)
-    one = DeleteUser("alice", ("SCRAM-SHA-256",)).plan(both)
+    one = judged(DeleteUser("alice", ("SCRAM-SHA-256",)), both)
     assert one.changes[0].after == {"mechanisms": {"SCRAM-SHA-256": None}}
-    none = DeleteUser("alice", ("SCRAM-SHA-512",)).plan(seen(alice=["SCRAM-SHA-256"]))
+    none = judged(DeleteUser("alice", ("SCRAM-SHA-512",)), seen(alice=["SCRAM-SHA-256"]))
     assert none.notes == ("user alice has no SCRAM-SHA-512 password",)
-    assert DeleteUser("bob", if_exists=True).plan(both).notes == ("user bob does not exist",)
+    assert judged(DeleteUser("bob", if_exists=True), both).notes == ("user bob does not exist",)
     with pytest.raises(OperationFailed, match="user bob does not exist"):
-        DeleteUser("bob").plan(both)
+        judged(DeleteUser("bob"), both)
 
 
 @pytest.mark.parametrize(

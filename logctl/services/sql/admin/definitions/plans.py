@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, merged
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -85,16 +85,10 @@ def query_state(query: QueryDefinition) -> dict[str, Any]:
 def sequence_of(title: str, plans: Sequence[Plan], notes: Iterable[str] = (), warnings: Iterable[str] = ()) -> Plan:
     """One plan after the other. Each step depends on the steps before it."""
     steps: list[Step] = []
-    for step in (step for plan in plans for step in plan.steps):
+    whole = merge_plans(title, plans)
+    for step in whole.steps:
         steps.append(step._replace(about=tuple(dict.fromkeys((*step.about, *(steps[-1].about if steps else ()))))))
-    return Plan(
-        title,
-        tuple(change for plan in plans for change in plan.changes),
-        tuple(steps),
-        tuple(notes),
-        tuple(dict.fromkeys((*(warning for plan in plans for warning in plan.warnings), *warnings))),
-        wants=merged([plan.wants for plan in plans]),
-    )
+    return whole._replace(steps=tuple(steps), notes=tuple(notes), warnings=(*whole.warnings, *warnings))
 
 
 def edit_plan(edit: DefinitionEdit, definitions: SqlDefinitions) -> Plan:

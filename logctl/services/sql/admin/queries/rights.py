@@ -16,12 +16,12 @@ from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
-from logctl.admin.acls.acls import RulesArguments
+from logctl.admin.acls.acls import RulesArguments, revocation_effects
 from logctl.admin.acls.explanations import AccessCase, explain
 from logctl.admin.acls.rules import ANYWHERE, Filter, Rule, code_of, rule_from
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
-from logctl.admin.changes.operation import Change, Plan, Risk, Undo
+from logctl.admin.changes.operation import Change, Plan, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
@@ -192,7 +192,7 @@ def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadl
         "rules": [rule._asdict() for rule in missing],
         "queries": [query.id for query in queries],
     }
-    undo = Undo(revoke_unused.name, _revocation(missing), arguments, Risk.DISRUPTIVE)
+    undo = Undo(revoke_unused.name, _revocation(missing), arguments)
     return plan._replace(steps=tuple(step._replace(undo=undo) for step in plan.steps))
 
 
@@ -284,7 +284,7 @@ def revoke_plan(cluster: Cluster, ended: Collection[str], definitions: SqlDefini
     return plan._replace(steps=(step,), warnings=warnings)
 
 
-@action("definition.revoke")
+@action("definition.revoke", revocation_effects)
 def revoke_unused(session: Session, arguments: RevokeUnusedArguments, dry: bool) -> Outcomes:
     """The action that removes ACLs of the service. Other queries may have come to need them since the plan."""
     cluster, deadline = session.cluster, session.deadline
