@@ -4,6 +4,7 @@
 
   node       from the start of a node to its first answer
   commands   CPU time of short commands
+  changes    CPU time of `quota set`, and of `state plan` for 300 topics with ACLs and quotas, with 0, 3 and 300 edits
   broker     broker CPU per record, under the loads of compare.py
   records    CPU per record of `record produce` and `record consume`, less their start-up, as in record_commands.py
   mirror     CPU per GB of `mirror run` for large and for small batches, as in mirror.py; both use the same two nodes
@@ -17,6 +18,7 @@ do not flush. All measurements together take about four minutes.
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import subprocess
 import sys
@@ -25,6 +27,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
+from itertools import count
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -36,13 +39,18 @@ from bench.table import spread  # noqa: E402
 from support.clusters.mirrors import MirrorSide  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
-MEASUREMENTS = ("node", "commands", "broker", "records", "mirror")
+MEASUREMENTS = ("node", "commands", "changes", "broker", "records", "mirror")
 COMMANDS = ("--version", "--help", "topic list", "record consume --help", "playbook list")
 LOADS = {"produce": "produce", "singles": "produce, one record a request", "consume": "consume"}
 START_UP_PAIRS_FACTOR = 3
 FILL_BYTES_PER_S = 200_000_000
 FIRST_SCRUB_S = 1.5
 """A node scrubs the logs that it has a second after its start. Their CPU time would count for the loads."""
+AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+}
+DECLARED_TOPICS = 300
 RECORDS = 400_000
 MIRROR_SIZES = argparse.Namespace(mib=192, records=200_000, partitions=1000)
 
@@ -68,6 +76,8 @@ def main() -> None:
             compare.load(node, "fill", compare.FILLED, "--total", str(int(options.seconds * FILL_BYTES_PER_S)))
         for command in COMMANDS if "commands" in options.only else ():
             print_pairs(f"logctl {command}: CPU ms", partial(command_cpu_ms, command), nodes, start_up_pairs)
+        if "changes" in options.only:
+            print_changes(sources, Path(scratch), start_up_pairs)
         for load, title in LOADS.items() if "broker" in options.only else ():
             measure = partial(record_cpu_us, load, options.seconds)
             print_pairs(f"{title}: broker CPU µs/record", measure, nodes, options.pairs)
@@ -92,9 +102,9 @@ def export(commit: str, folder: Path) -> Path:
     return folder
 
 
-def node_of(source: Path, directory: Path) -> OurNode:
+def node_of(source: Path, directory: Path, settings: dict[str, str] | None = None) -> OurNode:
     program = ("env", f"PYTHONPATH={source}", sys.executable, "-P", "-m", "logctl")
-    return OurNode(directory, free_port(), COMMON | FLUSH["logctl"]["os"], program=program)
+    return OurNode(directory, free_port(), COMMON | FLUSH["logctl"]["os"] | (settings or {}), program=program)
 
 
 def print_pairs(title: str, measure: Callable[[OurNode], float], nodes: Sequence[OurNode], pairs: int) -> None:
@@ -113,8 +123,35 @@ def restart_ms(node: OurNode) -> float:
 
 
 def command_cpu_ms(command: str, node: OurNode) -> float:
-    target = ("-b", node.address) if command == "topic list" else ()
+    target = ("-b", node.address) if command.startswith(("topic", "quota", "state")) else ()
     return admin.run(admin.Row(command, (*node.program, *command.split(), *target)), str(node.directory)).cpu_ms
+
+
+def print_changes(sources: Sequence[Path], directory: Path, pairs: int) -> None:
+    nodes = [node_of(source, directory / f"changed-{number}", AUTHORIZER) for number, source in enumerate(sources)]
+    with ExitStack() as running:
+        for node in nodes:
+            running.callback(node.stop)
+            node.start()
+            command_cpu_ms(f"state apply {state_file(directory, 0)} -y", node)
+        for edits in (0, 3, DECLARED_TOPICS):
+            measure = partial(command_cpu_ms, f"state plan {state_file(directory, edits)}")
+            print_pairs(f"logctl state plan, {edits} edits: CPU ms", measure, nodes, pairs)
+        commands = (f"quota set --client web producer_byte_rate={rate}MiB" for rate in count(1))
+        print_pairs("logctl quota set: CPU ms", lambda node: command_cpu_ms(next(commands), node), nodes, pairs)
+
+
+def state_file(directory: Path, edits: int) -> Path:
+    """Write a state file in which this many topics have a lower retention than in the first file."""
+    topics = [
+        {"name": f"t{number}", "partitions": 1, "configs": {"retention.ms": "1d" if number < edits else "2d"}}
+        for number in range(DECLARED_TOPICS)
+    ]
+    acls = [{"preset": "producer", "principal": f"User:u{number}", "topic": f"t{number}"} for number in range(30)]
+    quotas = [{"client_id": f"c{number}", "limits": {"producer_byte_rate": "1MiB"}} for number in range(10)]
+    path = directory / f"state-{edits}.yaml"
+    path.write_text(json.dumps({"owner": "shop", "topics": topics, "acls": acls, "quotas": quotas}))
+    return path
 
 
 def record_cpu_us(load: str, seconds: float, node: OurNode) -> float:
