@@ -30,6 +30,8 @@ TOPIC_SETTINGS: Final = {
     "log.message.timestamp.difference.max.ms": "message.timestamp.difference.max.ms",
     "log.message.timestamp.type": "message.timestamp.type",
     "log.preallocate": "preallocate",
+    "log.remote.copy.lag.bytes": "remote.copy.lag.bytes",
+    "log.remote.copy.lag.ms": "remote.copy.lag.ms",
     "log.retention.bytes": "retention.bytes",
     "log.retention.ms": "retention.ms",
     "log.roll.jitter.ms": "segment.jitter.ms",

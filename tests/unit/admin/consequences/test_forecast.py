@@ -1,0 +1,105 @@
+"""The forecast follows settings through steps, brokers and hidden topics."""
+
+import pytest
+from support.fakes.assessed import assessed
+
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
+from logctl.admin.rules.published import parsed_rules
+from logctl.admin.rules.violations import _of_protected
+from logctl.client.admin.configs import Config, Entity, Layer
+from logctl.common.errors import UsageError
+
+MS, LOG_MS = "retention.ms", "log.retention.ms"
+INHERITED = {MS: "100", "retention.bytes": "-1", "cleanup.policy": "delete"}
+TOPICS = [
+    TopicState("on1", 1, 1, {0: (1,)}, {}, INHERITED),
+    TopicState("on2", 1, 1, {0: (2,)}, {}, INHERITED),
+    TopicState("stopped", 1, 1, {0: (3,)}, {}, INHERITED),
+    TopicState("own", 1, 1, {0: (1,)}, {MS: "70"}, INHERITED),
+]
+
+
+def edit(kind, name, changes):
+    return Step("config.change", "", {"kind": kind, "name": name, "changes": changes})
+
+
+def forecast(*steps, topics=TOPICS):
+    """Assess the steps on two brokers with a retention of 100 ms, which broker 2 overrides with 500 ms."""
+    static = Layer(LOG_MS, "100", "settings file")
+    settings = {
+        Entity("broker", broker): [Config(*layers[0], False, False, False, "long", None, layers)]
+        for broker, layers in (("1", (static,)), ("2", (Layer(LOG_MS, "500", "broker"), static)))
+    }
+    return assessed(Plan("", steps=steps), Snapshot(settings=settings), topics=topics, running=(1, 2))
+
+
+@pytest.mark.parametrize(
+    ("steps", "losing"),
+    [
+        ([edit("all", "brokers", {LOG_MS: "50"})], {"on1", "stopped"}),
+        ([edit("all", "brokers", {LOG_MS: "200"})], set()),
+        ([edit("broker", "2", {LOG_MS: "200"})], {"on2"}),
+        ([edit("broker", "2", {LOG_MS: None})], {"on2"}),
+        ([edit("broker", "1", {"log.cleaner.threads": "2"})], set()),
+        ([edit("all", "brokers", {LOG_MS: "600"}), edit("broker", "2", {LOG_MS: None})], set()),
+        ([edit("topic", "own", {MS: None})], set()),
+        ([edit("broker", "1", {LOG_MS: "50"}), edit("topic", "own", {MS: None})], {"on1", "own"}),
+        ([edit("topic", "own", {MS: "1"}), edit("topic", "own", {MS: "70"})], {"own"}),
+        ([edit("topic", "on1", {MS: "100"}), edit("broker", "1", {LOG_MS: "50"})], set()),
+    ],
+)
+def test_a_topic_loses_records_by_the_value_in_effect_at_each_step(steps, losing):
+    assert forecast(*steps).topics_losing_records == losing
+
+
+def test_a_default_that_cannot_be_read_counts_as_lower():
+    plan = forecast(edit("topic", "a", {"cleanup.policy": "delete"}), topics=[TopicState("a")])
+    assert plan.risk is Risk.DESTRUCTIVE
+
+
+@pytest.mark.parametrize(("protected", "broken"), [("[{topics: 'pay*', message: m}]", True), ("[]", False)])
+def test_topics_that_cannot_be_listed_may_be_any_protected_topic(protected, broken):
+    plan = forecast(edit("all", "brokers", {LOG_MS: "50"}), topics=[TopicState(OTHER_TOPICS, is_hidden=True)])
+    assert any(_of_protected(parsed_rules(f"protected: {protected}"), plan.effects)) == broken
+
+
+def test_a_net_transition_leads_from_the_first_state_to_the_last():
+    plan = forecast(edit("topic", "own", {MS: "1"}), edit("topic", "own", {"segment.ms": "2"}))
+    [(before, after, _, edited)] = net_transitions(plan.transitions)
+    assert (before.own, after.own, edited) == ({MS: "70"}, {MS: "1", "segment.ms": "2"}, {MS, "segment.ms"})
+
+
+def test_malformed_arguments_name_their_step():
+    with pytest.raises(UsageError, match=r"steps\[1\]"):
+        forecast(edit("topic", "own", {MS: "1"}), Step("config.change", "", {}))
+
+
+def test_merged_plans_have_one_change_for_a_resource_and_keep_their_aims():
+    topic = Resource("topic", "a")
+    plans = [
+        Plan(
+            "", (Change(topic, before, after),), (Step("x.y", "", {}),), wants=wants, aims={"quota": {"quotas": [aim]}}
+        )
+        for before, after, wants, aim in (
+            (
+                {"partitions": 1, "configs": {"a": "1"}},
+                {"partitions": 2, "configs": {"a": "2"}},
+                SnapshotRequest(("a",)),
+                1,
+            ),
+            (
+                {"configs": {"a": "2", "b": "1"}},
+                {"configs": {"a": "3", "b": None}},
+                SnapshotRequest(settings=(topic,)),
+                2,
+            ),
+        )
+    ]
+    merged = merge_plans("", plans)
+    [(_, before, after)] = merged.changes
+    assert before == {"partitions": 1, "configs": {"a": "1", "b": "1"}}
+    assert after == {"partitions": 2, "configs": {"a": "3", "b": None}}
+    assert (merged.wants, merged.aims) == (SnapshotRequest(("a",), configs=True), {"quota": {"quotas": [1, 2]}})
+    assert [step.about for step in merged.steps] == [(topic,), (topic,)]
