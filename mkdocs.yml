@@ -82,6 +82,7 @@ nav:
       - reference/comparison.md
       - Administration:
           - reference/contexts.md
+          - reference/changes.md
           - reference/journal.md
           - reference/dashboard.md
           - reference/health.md
