@@ -79,9 +79,10 @@ class QuotaCheck:
                 for place in places:
                     seen.fetched[broker, place[0]] = seen.fetched.get((broker, place[0]), 0.0) + rates[place]
 
-    def absences(self) -> list[Consequence]:
-        """Return a note for the first few subjects that no present client matches."""
-        absences = (self._reach.absence(subject) for subject in self._limits if subject not in self.obstacles)
+    def absences(self, subjects: Collection[Subject]) -> list[Consequence]:
+        """Return a note for the first few of these subjects that no present client matches."""
+        due = (subject for subject in self._limits if subject in subjects and subject not in self.obstacles)
+        absences = map(self._reach.absence, due)
         return [absence for absence in absences if absence][:_ABSENCES_SHOWN]
 
     def stopped_consumers(self) -> Iterator[Consequence]:

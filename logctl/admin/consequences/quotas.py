@@ -44,7 +44,7 @@ def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
     users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
     yield from unknown_users(plan, session, users)
     traffic = _declared_traffic(check, list(changed)) if plan.is_of_state_files else check.traffic(shown)
-    yield from chain(check.stopped_consumers(), traffic, check.absences())
+    yield from chain(check.stopped_consumers(), traffic, check.absences(changed))
 
 
 def _declared_traffic(check: QuotaCheck, subjects: list[Subject]) -> Iterator[Consequence]:
@@ -66,8 +66,9 @@ def check_quotas(plan: Plan, session: Session) -> Iterator[Remains]:
         return
     check = QuotaCheck(session, asked, _quotas_after(asked, session))
     yield from map(Remains, check.obstacles.values())
+    absences = check.absences(_changes(plan) if plan.is_of_state_files else asked)
     previewed = {entry.kind for entry in plan.consequences or ()}
-    for entry in (entry for entry in chain(check.stopped_consumers(), check.absences()) if entry.kind not in previewed):
+    for entry in (entry for entry in chain(check.stopped_consumers(), absences) if entry.kind not in previewed):
         if entry.severity is Severity.WARNING:
             yield Remains(entry)
         else:
