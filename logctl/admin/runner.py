@@ -337,7 +337,7 @@ def _assessed(run: ChangeRun, wants: SnapshotRequest, seen: Snapshot) -> ChangeR
     run.plan = assess(run.plan, run.session, wants, seen)
     due = dict(zip(run.due_numbers, run.plan.steps, strict=True))
     steps = tuple(due.get(number, step) for number, step in enumerate(run.whole_plan.steps))
-    run.whole_plan = run.whole_plan._replace(steps=steps, warnings=run.plan.warnings)
+    run.whole_plan = run.plan._replace(steps=steps, changes=run.whole_plan.changes)
     return run
 
 

@@ -124,6 +124,8 @@ class Plan(NamedTuple):
     """The id of the journalled plan that this plan takes back; not stored."""
     not_undone: tuple[str, ...] = ()
     """Those warnings of an undo that name what the undo leaves as it is."""
+    assessed_warnings: tuple[str, ...] = ()
+    """Those warnings that the last assessment has added, and that the next assessment replaces."""
     effects: tuple[Effect, ...] = ()
     transitions: tuple[TopicTransition, ...] = ()
     """The assessment adds the effects and the topics' transitions, step by step. Neither is stored."""
@@ -169,6 +171,8 @@ class Plan(NamedTuple):
         aims = dict(self.aims)
         if self.adoptions:  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
             aims["adoptions"] = [entry._asdict() for entry in self.adoptions]
+        if self.assessed_warnings:
+            aims["assessed_warnings"] = self.assessed_warnings
         document: dict[str, Any] = concealed(
             {
                 "logctl_plan": PLAN_VERSION,

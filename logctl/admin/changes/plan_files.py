@@ -45,6 +45,7 @@ def plan_from(document: object, where: str) -> Plan:
     identities = node["service_ids"]
     aims = dict(node["aims"].mapping()) if node["aims"].value else {}
     adoptions = node["aims"]["adoptions"].each() if aims.pop("adoptions", None) else []
+    assessed = node["aims"]["assessed_warnings"].texts() if aims.pop("assessed_warnings", None) else ()
     return Plan(
         title=node["title"].text(),
         changes=tuple(_change(entry) for entry in node["changes"].each()),
@@ -57,6 +58,7 @@ def plan_from(document: object, where: str) -> Plan:
         services=_named_texts(node["services"]),
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
         aims=aims,
+        assessed_warnings=assessed,
         adoptions=tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in adoptions),
     ).with_implied_changes()
 

@@ -2,7 +2,7 @@
 
     steps -> the forecast after each step -> the effects that each action declares -> risks, warnings, gates
 
-The states between steps count, because brokers act on them. A risk in a stored plan is only a record, and is replaced.
+The states between steps count, because brokers act on them. Stored risks and warnings are replaced.
 The site's rules judge the same effects, and `estimates.py` adds figures to them.
 """
 
@@ -40,11 +40,13 @@ def assess(plan: Plan, session: Session, wants: SnapshotRequest, seen: Snapshot)
 
 def assess_from(plan: Plan, session: Session, read: Observe, forecast: TopicForecast | None) -> Plan:
     """Do the same as `assess` in the cluster that `read` and the forecast show."""
-    plan = with_effects(plan, read, forecast)
+    outdated = {*plan.assessed_warnings}
+    own = dict.fromkeys(warning for warning in plan.warnings if warning not in outdated)
+    plan = with_effects(plan._replace(warnings=tuple(own)), read, forecast)
     for kind in step_kinds(plan):
         if kind.check_steps:
             plan = kind.check_steps(plan, session, read)
-    return plan
+    return plan._replace(assessed_warnings=tuple(warning for warning in plan.warnings if warning not in own))
 
 
 def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> Plan:
