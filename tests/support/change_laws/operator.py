@@ -15,7 +15,7 @@ from logctl.wire.api import API
 
 _READS = (
     "ApiVersions", "ConsumerGroupDescribe", "Describe", "Fetch", "FindCoordinator", "List", "Metadata", "OffsetFetch",
-    "ShareGroupDescribe", "StreamsGroupDescribe",
+    "Sasl", "ShareGroupDescribe", "StreamsGroupDescribe",
 )  # fmt: skip
 
 
@@ -30,7 +30,7 @@ class Operator:
     `deputy`: the operator who resumes and undoes this operator's changes.
     """
 
-    def __init__(self, home, bootstrap):
+    def __init__(self, home, bootstrap, **variables):
         self.name = home.name
         self.writes = []
         self.plan_id = None
@@ -40,6 +40,7 @@ class Operator:
             **{f"XDG_{kind.upper()}_HOME": str(home / kind) for kind in ("config", "state", "data", "cache")},
             "LOGCTL_BOOTSTRAP_SERVER": bootstrap,
             "PASSWORD": "correct horse",
+            **variables,
         }
 
     def run(self, line, crash_after=None, stdin=b""):

@@ -14,7 +14,8 @@ from typing import NamedTuple
 
 from kafka import errors
 from kafka.admin import ACLOperation, ACLPermissionType, ACLResourcePatternType, ConfigResourceType, ResourceType
-from kafka.protocol import admin, consumer, metadata
+from kafka.net.sasl.scram import ScramClient
+from kafka.protocol import admin, consumer, metadata, sasl
 from support.waiting import wait_until
 
 _OWN_SOURCE = {"topic": 1, "broker": 2, "all": 3, "group": 8}
@@ -46,6 +47,14 @@ class StateReader:
     def close(self):
         for connection in self._brokers.values():
             connection.close()
+
+    def log_in(self, user, password):
+        for broker in self._brokers:
+            scram = ScramClient(user, password, "SCRAM-SHA-512")
+            self._ask(sasl.SaslHandshakeRequest(mechanism="SCRAM-SHA-512"), 1, broker)
+            challenge = self._ask(sasl.SaslAuthenticateRequest(auth_bytes=scram.first_message()), 1, broker)
+            scram.process_server_first_message(challenge.auth_bytes)
+            self._ask(sasl.SaslAuthenticateRequest(auth_bytes=scram.final_message()), 1, broker)
 
     def read(self):
         """Return the state once no replica moves, and every broker has applied all changes so far."""

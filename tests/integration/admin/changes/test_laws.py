@@ -1,6 +1,5 @@
 """The laws of changes, on three real nodes. `LOGCTL_CHANGE_SEEDS=7` or `=1-200` chooses the random runs."""
 
-import os
 from contextlib import closing
 from itertools import count
 
@@ -9,28 +8,19 @@ from support.change_laws.cluster import reset, three_nodes
 from support.change_laws.commands import EXAMPLES, LEFT_OUT
 from support.change_laws.judge import BrokenLaw, Judge
 from support.change_laws.operator import Operator
+from support.change_laws.parameters import choose_engines, seeds
 from support.change_laws.planted import PLANTED
 from support.change_laws.reader import StateReader
 from support.change_laws.runs import run_examples, run_random
 
 from logctl.admin.changes.registry import changes
 
-APACHE = pytest.param("apache", marks=[pytest.mark.java, pytest.mark.xdist_group("laws on apache")])
 OUTSIDE_THE_CLUSTER = ("backup", "connector", "schema", "tier restore", "node install", "node renew-certificates")
 """The examples of these changes need other servers, machines or folders."""
 
 
 def pytest_generate_tests(metafunc):
-    """Tests run on logctl's nodes, or with `--engine apache` on Apache Kafka."""
-    if "engine" in metafunc.fixturenames:
-        engines = {"logctl": ["logctl"], "apache": [APACHE], "both": ["logctl", APACHE]}
-        default = "both" if metafunc.definition.get_closest_marker("on_both") else "logctl"
-        metafunc.parametrize("engine", engines[metafunc.config.getoption("--engine") or default], scope="module")
-
-
-def seeds(default="1-20"):
-    first, _, last = os.environ.get("LOGCTL_CHANGE_SEEDS", default).partition("-")
-    return range(int(first), int(last or first) + 1)
+    choose_engines(metafunc, "laws on apache")
 
 
 @pytest.fixture(scope="module")
