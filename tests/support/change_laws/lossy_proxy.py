@@ -54,9 +54,9 @@ class LossyProxy:
                 api, client_id = API[key].name, frame[14 : 14 + length].decode()
                 self.requests[client_id].add((api, broker))
                 outage = self.outages.get(client_id)
-                if outage and outage.api == api and broker in outage.brokers:
-                    if outage.delay_s is None or _hangs_up(client, outage.delay_s):
-                        return
+                is_hit = outage and outage.api == api and broker in outage.brokers
+                if is_hit and (outage.delay_s is None or _hangs_up(client, outage.delay_s)):
+                    return
                 node.sendall(frame)
                 client.sendall(_read_frame(node))
 

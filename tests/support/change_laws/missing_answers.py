@@ -106,7 +106,7 @@ class Examiner:
             return answer.findings.get(PROBES[name].expected)
 
         if name not in self._baselines:
-            wait_until(has_finding, lambda: f"the finding of `{name}` in {self._baselines.pop(name)}", 2)
+            wait_until(has_finding, lambda: f"the finding of `{name}` in {self._baselines.pop(name)}")
 
     def _examine(self, name, fault):
         client_id, is_denial = f"case-{next(self._site.numbers)}", not isinstance(fault, Outage)

@@ -39,6 +39,10 @@ def _of_plan(plan):
     return warnings | ({GROUP: True} if names_group else {}) | {step["action"]: True for step in plan["steps"]}
 
 
+def _kinds(plan):
+    return {entry["kind"]: True for entry in plan.get("consequences", ())}
+
+
 def _of_health(document):
     causes = (cause for cluster in document["clusters"] for cause in cluster["causes"])
     return {"transaction": any(cause["kind"].startswith("transaction-") for cause in causes)}
@@ -46,8 +50,10 @@ def _of_health(document):
 
 def _field(section, name, field, convert=lambda value: value):
     def findings(document):
-        values = (row[field] for row in document.get(section, ()) if name in (row["name"], row.get("id")))
-        return {field: None if value is None else convert(value) for value in values}
+        for row in document.get(section, ()):
+            if row["name"] == name:
+                return {field: None if row[field] is None else convert(row[field])}
+        return {}
 
     return findings, field
 
@@ -81,7 +87,7 @@ PROBES = {
     "lag summary": Probe(lambda kafka: kafka.group.lag(summary=True), *_field("groups", GROUP, "total_lag")),
     "group delete": Probe(lambda kafka: kafka.group.delete(GROUP), _of_plan, GROUP),
     "group reset": Probe(lambda kafka: kafka.group.reset(GROUP, topic=TOPIC, to_latest=True), _of_plan, GROUP),
-    "acl revoke": Probe(lambda kafka: kafka.acl.revoke(principal="User:billing", topic=TOPIC), _of_plan, "access-lost"),
+    "acl revoke": Probe(lambda kafka: kafka.acl.revoke(principal="User:billing", topic=TOPIC), _kinds, "access-lost"),
     "state export": Probe(lambda kafka: kafka.state.export(topic=TOPIC), *_field("topics", TOPIC, "configs")),
-    "node list": Probe(lambda kafka: kafka.node.list(), *_field("nodes", 1, "size_bytes", bool)),
+    "node list": Probe(lambda kafka: kafka.node.list(), *_field("nodes", "node-1", "size_bytes", bool)),
 }

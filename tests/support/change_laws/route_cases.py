@@ -55,8 +55,8 @@ class Request(NamedTuple):
             is_positional = name in _POSITIONAL or (name, self.change) == ("topic", "topic alter")
             option = "" if is_positional else f"--{name.replace('_', '-')} "
             values = [f"{key}={entry}" for key, entry in value.items()] if isinstance(value, dict) else value
-            for entry in values if isinstance(values, list) else [values]:
-                words.append(option.strip() if entry is True else f"{option}{entry}")
+            entries = values if isinstance(values, list) else [values]
+            words += [option.strip() if entry is True else f"{option}{entry}" for entry in entries]
         return " ".join(words)
 
 
