@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from kafka import KafkaProducer
+from support.clusters.apache import classpath
 from support.clusters.engine_matrix import MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
 from support.waiting import settles
@@ -57,6 +58,7 @@ def test_what_is_set_is_read_by_apaches_script_and_the_other_way_round(
 
 @only("ours", "apache")
 def test_defaults_and_addresses(logctl: Logctl, reference: ReferenceClients) -> None:
+    classpath()  # without Apache Kafka, skip before a default quota is set
     logctl("quota", "set", "--ip", "10.9.8.7", "connection_creation_rate=100")
     logctl("quota", "set", "--ip-defaults", "connection_creation_rate=50")
     logctl("quota", "set", "--client-defaults", "request_percentage=90")

@@ -14,7 +14,14 @@ def test_a_cancelled_trigger_gives_each_topic_its_own_settings(logctl, new_opera
         cancelled.append(True)
         return ()
 
+    def change_in_time(session, *arguments):
+        """Fail under a cancelled deadline, which a quick broker can otherwise meet by chance."""
+        assert not session.deadline.cancelled
+        return change_settings(session, *arguments)
+
     offers, other, cancelled = Cluster.offers, new_operator(), []
+    change_settings = cleaner_settings.change_settings
+    monkeypatch.setattr(cleaner_settings, "change_settings", change_in_time)
     monkeypatch.setattr(Cluster, "offers", lambda cluster, api: api != "CompactPartitions" and offers(cluster, api))
     monkeypatch.setattr(cleaner_settings, "_wait_for_cleaner", cancel)
     logctl("config set --topic @ cleanup.policy=compact -y")
