@@ -1,10 +1,13 @@
 """One node for the safety rules that need a cluster. Commands run in the test's process."""
 
+import json
 import time
+from contextlib import contextmanager
 from itertools import count
 
 import pytest
-from confluent_kafka import Producer
+from confluent_kafka import ConsumerGroupTopicPartitions, Producer
+from confluent_kafka.admin import AdminClient
 from support.change_laws.operator import Operator
 from support.clients.librdkafka import SILENCE
 from support.clusters.node import running_node
@@ -49,16 +52,41 @@ class TopicOperator(Operator):
     def consequences(self, line):
         return {entry["kind"]: entry for entry in self.plan(line)["consequences"]}
 
+    def keys(self, topic="@"):
+        """Return the keys of the topic's records as one word."""
+        lines = self(f"record consume {topic} --from beginning -o json").out.splitlines()
+        return "".join(json.loads(line)["key"] for line in lines)
+
+    def offsets(self, group="@"):
+        """Return the group's committed offset by the number of the partition."""
+        admin, name = AdminClient({"bootstrap.servers": self.bootstrap}), group.replace("@", self.topic)
+        found = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(name)])[name].result(60)
+        return {entry.partition: entry.offset for entry in found.topic_partitions}
+
     def settings(self):
         return self("topic describe @ -o json").json["topics"][0]["configs"]
 
 
-@pytest.fixture(scope="package")
-def new_operator(tmp_path_factory):
+@contextmanager
+def _operators_of_new_node(tmp_path_factory):
     with running_node(tmp_path_factory.mktemp("node"), SETTINGS) as node:
         producer = Producer({"bootstrap.servers": node.address, "logger": SILENCE})
         yield lambda: TopicOperator(tmp_path_factory.mktemp("home"), node.address, producer)
         producer.close()
+
+
+@pytest.fixture(scope="package")
+def new_operator(tmp_path_factory):
+    with _operators_of_new_node(tmp_path_factory) as create:
+        yield create
+
+
+@pytest.fixture(scope="module")
+def new_colleague(tmp_path_factory):
+    """Return a factory of operators on a second node, which keeps a shared journal."""
+    with _operators_of_new_node(tmp_path_factory) as create:
+        create()("audit share -y")
+        yield create
 
 
 @pytest.fixture

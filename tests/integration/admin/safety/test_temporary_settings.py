@@ -71,6 +71,13 @@ def test_the_repair_of_a_killed_trigger_keeps_a_later_value(logctl, repair):
     assert logctl.plan("compact restore")["steps"] == []
 
 
+def test_a_pattern_that_matches_only_skipped_topics_does_not_mean_every_topic(logctl):
+    logctl("group reset @ --topic @ --to-earliest -y")  # creates an internal topic
+    kill_with_temporary_settings(logctl, TRIGGER)
+    assert logctl.plan("compact restore --matching __consumer*")["steps"] == []
+    logctl("compact restore -y")
+
+
 def test_a_running_trigger_is_open_and_keeps_a_value_set_meanwhile(logctl, monkeypatch):
     def meanwhile(cluster, *arguments):
         assert list(open_triggers(cluster)) == [logctl.topic]

@@ -42,6 +42,13 @@ def test_a_second_look_gives_rates_by_partition() -> None:
     assert (judged.verdict.commit_rate, judged.partitions[0].catch_up_s) == (2.0, 30.0)
 
 
+@pytest.mark.parametrize(("members", "word"), [((), "ok"), ((READER._replace(assignment={"t": (1,)}),), "stopped")])
+def test_a_batch_job_may_leave_a_partition_unowned_only_between_its_runs(members, word) -> None:
+    model, now = LagModel(), look(row(0, 5, 9, None), members=members)
+    model.add(0.0, [now])
+    assert model.judge(now, is_batch_job=True).verdict.word == word
+
+
 def test_partitions_that_come_later_have_a_window_of_their_own() -> None:
     model = LagModel()
     model.add(0.0, [look(row(1, 5, 5))])

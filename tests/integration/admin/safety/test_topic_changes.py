@@ -1,0 +1,81 @@
+"""Deletions and growth are confirmed, take only what was planned, and let no group skip or repeat records."""
+
+import json
+
+import pytest
+
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.growth.group_starts import GroupStarter, TopicGrowth
+
+pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
+
+
+@pytest.mark.parametrize(
+    ("line", "risk"),
+    [
+        ("topic delete @", "destructive"),
+        ("topic trim @ --to-latest", "destructive"),
+        ("topic alter @ --config retention.ms=1min", "destructive"),
+        ("topic alter @ --config cleanup.policy=compact", "destructive"),
+        ("audit undo last", "destructive"),
+        ("topic alter @ --partitions 3", "disruptive"),
+    ],
+)
+def test_a_risky_change_needs_a_confirmation(logctl, line, risk):
+    logctl.write("aa")
+    assert [step["risk"] for step in logctl.plan(line)["steps"]] == [risk]
+    logctl(line, code=5)
+    assert logctl.writes == []
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("topic delete @ @-absent", 1),
+        ("topic delete @*", 2),
+        ("topic delete __consumer_offsets", 5),
+        ("topic alter __consumer_offsets --partitions 9", 1),
+        ("topic alter @ --partitions 1 --config segment.ms=1d", 1),
+        ("topic create @-new @", 1),
+    ],
+)
+def test_a_refused_part_stops_the_whole_change(logctl, line, code):
+    logctl("group reset @ --topic @ --to-earliest -y")
+    logctl(f"{line} -y", code=code)
+    assert logctl.writes == []
+
+
+@pytest.mark.parametrize(("verb", "options"), [("delete", ""), ("trim", "--to-latest")])
+def test_a_saved_plan_spares_a_later_topic_of_the_same_name(logctl, verb, options):
+    logctl.write("a")
+    plan = json.dumps(logctl.plan(f"topic {verb} @ {options}")).encode()
+    logctl("topic delete @ -y")
+    logctl("topic create @ --partitions 2")
+    logctl.run(f"record produce {logctl.topic} --partition 0 --key-separator :", stdin=b"x:new\n")
+    assert logctl.run(f"topic {verb} --plan - -y", stdin=plan).code == 9
+    assert logctl.keys() == "x"
+
+
+def test_a_saved_trim_spares_later_records(logctl):
+    logctl.write("ab")
+    plan = json.dumps(logctl.plan("topic trim @ --to-latest")).encode()
+    logctl.write("c")
+    assert logctl.run("topic trim --plan - -y", stdin=plan).code == 0
+    assert logctl.keys() == "c"
+
+
+@pytest.mark.parametrize(("option", "offsets"), [("", {0: 1, 2: 0}), ("--start-groups none", {0: 1})])
+def test_growth_starts_a_group_in_the_new_partitions_only(logctl, option, offsets):
+    logctl.write("ab")
+    logctl("group reset @ --topic @:0 --to-offset 1 -y")
+    logctl(f"topic alter @ --partitions 3 {option} -y")
+    assert logctl.offsets() == offsets
+
+
+def test_growth_leaves_a_group_that_already_reads_a_new_partition(logctl):
+    logctl.write("ab")
+    logctl("group reset @ --topic @:0 --to-offset 1 -y")
+    with open_session(ClusterTarget(logctl.bootstrap), 60) as session:
+        remains = list(GroupStarter(session, TopicGrowth(logctl.topic, range(2), "empty")).start())
+    assert [entry.consequence.kind for entry in remains] == ["groups-not-started"]
+    assert logctl.offsets() == {0: 1}
