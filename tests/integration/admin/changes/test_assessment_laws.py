@@ -16,6 +16,7 @@ BATCHES = [SEEDS[start : start + 40] for start in range(0, len(SEEDS), 40)]
 ALLOWED_SEEDS = {"settings": 38, "defaults": 12, "partitions": 3, "replicas": 14, "acls": 5, "users": 6, "quotas": 17}
 """For each subject, a change that no rule, gate or ACL refuses."""
 REFUSED_SEEDS = {"gate": 4, "rule": 30}
+"""Too few replicas for min.insync.replicas, and the compaction of a protected topic."""
 
 
 def pytest_generate_tests(metafunc):
@@ -40,8 +41,8 @@ class TestRoutes:
     def test_every_route_of_a_subject_has_the_same_plan(self, site, subject):
         assert subject_of(ALLOWED_SEEDS[subject]) == subject
         breaches, compared = compare_routes(site, ALLOWED_SEEDS[subject])
-        fail_on(breaches)
-        assert compared == {route for route in ROUTES if (subject, route) not in LEFT_OUT}
+        missing = [route for route in ROUTES if route not in compared and (subject, route) not in LEFT_OUT]
+        fail_on(breaches + [f"{subject}, {route}: no plan was compared" for route in missing])
 
     @pytest.mark.smoke
     @pytest.mark.on_both
