@@ -13,7 +13,7 @@ from support.change_laws.secured_site import DAY_MS, OPERATOR, OUTSIDER, OWNER, 
 
 SEEDS = seeds("1-100")
 BATCHES = [SEEDS[start : start + 40] for start in range(0, len(SEEDS), 40)]
-ALLOWED_SEEDS = {"settings": 38, "defaults": 12, "partitions": 3, "replicas": 14, "acls": 5, "users": 6, "quotas": 17}
+ALLOWED_SEEDS = {"settings": 140, "defaults": 12, "partitions": 3, "replicas": 14, "acls": 5, "users": 6, "quotas": 17}
 """For each subject, a change that no rule, gate or ACL refuses."""
 REFUSED_SEEDS = {"gate": 4, "rule": 30}
 """Too few replicas for min.insync.replicas, and the compaction of a protected topic."""
