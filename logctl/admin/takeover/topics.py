@@ -90,12 +90,13 @@ def _edit(value: str | Mapping[str, Sequence[str]] | None) -> Edit:
 def trim(arguments: TrimArguments) -> Operation:
     """Trim, and leave the settings as they are now. Only the plan's next step restores claimed settings."""
     trimming = Trim({(topic, number): offset for topic, number, offset in arguments["cuts"]})
-    if "own_settings" not in arguments:
-        return trimming
+    identity = {"id": arguments["id"]} if "id" in arguments else {}
 
     def plan(snapshot: Snapshot) -> Plan:
-        planned, claimed = trimming.plan(snapshot), arguments["own_settings"]
-        steps = (with_policy(step, _present(snapshot, step.trimmed_topics[0], claimed)) for step in planned.steps)
+        planned = trimming.plan(snapshot)
+        steps = [step._replace(arguments={**step.arguments, **identity}) for step in planned.steps]
+        if claimed := arguments.get("own_settings"):
+            steps = [with_policy(step, _present(snapshot, step.trimmed_topics[0], claimed)) for step in steps]
         return planned._replace(steps=tuple(steps))
 
     return StepOperation(trimming.wants()._replace(topics=tuple(by_topic(trimming.cuts)), configs=True), plan)

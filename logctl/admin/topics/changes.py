@@ -424,11 +424,7 @@ def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict
             return {Resource("topic", name): declined}
     if dry:
         return {}
-    seen_id = cluster.topic_ids.get(name)
-    topic_id = uuid_from_text(arguments["id"]) if "id" in arguments else seen_id or ZERO_UUID
-    if seen_id not in (None, topic_id):
-        hint = "check the cluster's current state, and repeat the command"
-        raise StalePlan(f"topic {name} has been deleted and created again since the plan was made", hint)
+    topic_id = planned_topic_id(cluster, name, arguments.get("id"))
     offline = _offline_holders(cluster, name, deadline) if cluster.uses_zookeeper else []
     resource, outcomes = Resource("topic", name), ExplainedOutcomes()
     outcomes[resource] = delete_topic_by_id(cluster, name, topic_id, deadline)
@@ -439,6 +435,16 @@ def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict
         elif not _wait_until_removed(cluster, name, deadline):
             outcomes.sentences[resource] = f"topic {name} is marked for deletion: its brokers have not removed it yet"
     return outcomes
+
+
+def planned_topic_id(cluster: Cluster, name: str, planned: str | None) -> bytes:
+    """Return the id of a step's topic. Raises StalePlan if another topic now has the name."""
+    seen_id = cluster.topic_ids.get(name)
+    topic_id = uuid_from_text(planned) if planned else seen_id or ZERO_UUID
+    if seen_id not in (None, topic_id):
+        hint = "check the cluster's current state, and repeat the command"
+        raise StalePlan(f"topic {name} has been deleted and created again since the plan was made", hint)
+    return topic_id
 
 
 def _offline_holders(cluster: Cluster, name: str, deadline: Deadline) -> list[int]:

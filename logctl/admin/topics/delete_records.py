@@ -24,6 +24,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_reading
+from logctl.admin.topics.changes import planned_topic_id
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
@@ -54,6 +55,7 @@ from logctl.client.positions import (
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, NotFound, OperationFailed, UsageError
 from logctl.wire import errors
+from logctl.wire.primitives import uuid_text
 from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 Wanted = Mapping[str, tuple[int, ...] | None]
@@ -66,6 +68,7 @@ _POLICY_WAIT_S: Final = 5.0
 class TrimArguments(TypedDict):
     cuts: list[list[Any]]  # [topic, partition, first offset that stays]
     own_settings: NotRequired[OwnSettings]  # of a compacted topic
+    id: NotRequired[str]  # of the planned topic
 
 
 class OffsetBeyondEnd(OperationFailed):
@@ -175,6 +178,8 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
     sentence += "; disk space returns only in whole segments" if about else ""
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
+    if topic_id := next(iter(mine.values()))[1].get("id"):
+        arguments["id"] = topic_id
     return Step(trim.name, sentence, arguments, about=tuple(map(_log, mine)))
 
 
@@ -291,7 +296,7 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
 
 
 def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Read each log ('orders:3') as {"start", "end", "size_bytes"}; the size None if it is not reported."""
+    """Read each log ('orders:3') as {"start", "end", "size_bytes", "id"}; the size None if it is not reported."""
     cluster, deadline = session.cluster, session.deadline
     places = [parse_place(name) for name in names]
     topics = cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics
@@ -300,9 +305,14 @@ def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     known = [place for place in places if place in there and place_text(place) not in failures]
     starts = list_offsets(cluster, dict.fromkeys(known, EARLIEST), False, deadline)
     ends = list_offsets(cluster, dict.fromkeys(known, LATEST), False, deadline)
-    sizes = _sizes(cluster, known, deadline)
+    sizes, ids = _sizes(cluster, known, deadline), {topic.name: uuid_text(topic.topic_id) for topic in topics}
     states: dict[str, State] = {
-        place_text(place): {"start": starts[place], "end": ends[place], "size_bytes": sizes.get(place)}
+        place_text(place): {
+            "start": starts[place],
+            "end": ends[place],
+            "size_bytes": sizes.get(place),
+            "id": ids[place[0]],
+        }
         for place in known
     }
     return ObservedStates(states, failures)
@@ -342,6 +352,7 @@ def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
     topic, own = arguments["cuts"][0][0], arguments.get("own_settings")
     need(session.cluster, "DeleteRecords", session.deadline)
+    planned_topic_id(session.cluster, topic, arguments.get("id"))
     if dry:
         if own is not None:
             check_policy_change(session, topic, own)

@@ -104,7 +104,7 @@ SHARED_ARGUMENTS: Final[Mapping[str, Shape]] = {
     "topic.delete": object_of({"name": TOPIC}, id=NAME, author_saves=FLAG),
     "config.change": lambda arguments: (_EDITS_OF_SEVERAL if "each" in arguments else _EDITS)(arguments),
     "log.trim": object_of(
-        {"cuts": list_of(row_of(TOPIC, INT32, integer()), 1)}, own_settings=_POLICY, author_saves=FLAG
+        {"cuts": list_of(row_of(TOPIC, INT32, integer()), 1)}, own_settings=_POLICY, id=NAME, author_saves=FLAG
     ),
     "log.restore_policy": object_of({"name": TOPIC, "id": NAME, "own": _POLICY}, implied=FLAG),
     "partition.elect": object_of({"kind": one_of("preferred", "unclean"), "partitions": _PLACES}),
