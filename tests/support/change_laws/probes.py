@@ -27,6 +27,7 @@ def gaps(document):
     for entry in entries:
         fields = entry.get("fields", {})
         is_hidden = "hidden" in entry["kind"] or any("hidden" in name and fields[name] for name in fields)
+        is_hidden |= fields.get("readers_complete") is False
         if entry["kind"] in _GAP_KINDS or entry["kind"].endswith("-unknown") or is_hidden:
             found.add(entry.get("message") or entry["title"])
     return found if document.get("complete", True) else found | {"incomplete"}
