@@ -57,6 +57,7 @@ _STATE_FIELDS: Final = {
     "brokers": list_of(INT32),
 }
 """The fields of states that listings look into."""
+_PRIVATE_FIELDS: Final = ("metadata", "leader_epochs")  # of a group's commits
 
 
 def _resource_with(*states: str) -> Shape:
@@ -70,6 +71,7 @@ def _resource_with(*states: str) -> Shape:
             _REPLICA_NAME(resource["name"])
         for state in filter(resource.get, states):
             fields = resource[state] if resource["kind"] in _KINDS_WITH_STATES else {}
+            fields = {name: field for name, field in fields.items() if name not in _PRIVATE_FIELDS}
             resource[state] = {text(name): _STATE_FIELDS.get(name, shallow)(field) for name, field in fields.items()}
         return resource
 
