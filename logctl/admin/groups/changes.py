@@ -2,7 +2,8 @@
 
 The state of a group, as plans see it: its type, its state, its members, what is read and subscribed to, and `offsets`:
 `topic-partition` -> the next offset to read. Setting an offset and deleting it are one action, so that every change of
-offsets can be undone by the same action: with the offset before, or None where there was none.
+offsets can be undone by the same action: with the offset before, or None where there was none. A state and a
+step have `metadata` and `leader_epochs` under the same keys, for the commits that have them.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
-from logctl.client.admin.group_kinds import Group
+from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.admin.groups import delete_group, describe
 from logctl.client.admin.offsets import alter_offsets, delete_offsets
 from logctl.client.coordinators import Coordinators
@@ -38,6 +39,8 @@ class SetOffsetsArguments(GroupArguments):
     offsets: list[list[Any]]  # [topic, partition, offset]; None deletes the offset
     remove_members: NotRequired[bool]
     before: NotRequired[Mapping[str, int]]  # with remove_members
+    metadata: NotRequired[Mapping[str, str] | None]  # None: withheld from a shared journal
+    leader_epochs: NotRequired[Mapping[str, list[Any]]]  # [leader epoch, topic id]
 
 
 def observe_groups(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -50,26 +53,38 @@ def group_states(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
     described = describe(coordinators, dict.fromkeys(names), deadline)
     failures = dict(described.failures)
     positions = positions_of(coordinators, described.groups, failures, deadline)
+    if unidentified := {topic for topics in positions.values() for topic in topics} - cluster.topic_ids.keys():
+        cluster.lookup(deadline, sorted(unidentified))
     states: dict[str, State] = {
-        name: _state(group, positions[name]) for name, group in described.groups.items() if name in positions
+        name: _state(group, positions[name], cluster.topic_ids)
+        for name, group in described.groups.items()
+        if name in positions
     }
     return ObservedStates(states, failures)
 
 
-def _state(group: Group, topics: StoredOffsets) -> dict[str, Any]:
+def _state(group: Group, topics: StoredOffsets, topic_ids: Mapping[str, bytes]) -> dict[str, Any]:
     reads = {
         key((topic, number)): member.sentence
         for member in group.members
         for topic, numbers in (member.assignment or {}).items()
         for number in numbers
     }
-    return {
+    state: dict[str, Any] = {
         "type": group.kind,
         "state": group.state,
         "members": [member.sentence for member in group.members],
         "reads": reads,
         "offsets": offsets_by_key(topics),
     }
+    for topic, commits in topics.items():
+        for commit in commits:
+            name = key((topic, commit.partition))
+            if commit.metadata:
+                state.setdefault("metadata", {})[name] = commit.metadata
+            if commit.leader_epoch >= 0 and group.kind != SHARE and any(topic_ids.get(topic, b"")):
+                state.setdefault("leader_epochs", {})[name] = [commit.leader_epoch, topic_ids[topic].hex()]
+    return state
 
 
 # -- the actions -------------------------------------------------------------------------------------------------------
@@ -105,10 +120,18 @@ def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> 
             from logctl.admin.groups.live_reset import reset_live_group
 
             return reset_live_group(coordinators, group, arguments["before"], set_to, deadline)
-        error = alter_offsets(coordinators, group, arguments.get("type"), set_to, deadline)
+        details = {at: _metadata_and_epoch(cluster, arguments, at) for at in set_to}
+        error = alter_offsets(coordinators, group, arguments.get("type"), set_to, deadline, details)
     if forgotten and error is None:
         error = delete_offsets(coordinators, group, arguments.get("type"), forgotten, deadline)
     return {Resource("group", group): error}
+
+
+def _metadata_and_epoch(cluster: Cluster, arguments: SetOffsetsArguments, at: TopicPartition) -> tuple[str, int]:
+    """Return what to commit with an offset. A leader epoch is invalid in a topic that was created again."""
+    epoch, topic_id = arguments.get("leader_epochs", {}).get(key(at), (-1, ""))
+    is_same_topic = cluster.topic_ids.get(at[0], b"").hex() == topic_id
+    return (arguments.get("metadata") or {}).get(key(at), ""), epoch if is_same_topic else -1
 
 
 @action("group.delete", on_each("group", "group", Risk.DESTRUCTIVE, deletes=True))

@@ -19,7 +19,7 @@ from logctl.admin.groups.stored_offsets import positions_of
 from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
-from logctl.client.admin.offsets import remove_members_and_commit
+from logctl.client.admin.offsets import HAS_MEMBERS, remove_members_and_commit
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -29,9 +29,6 @@ from logctl.wire import errors
 
 _ATTEMPTS: Final = 20
 _PAUSE_S: Final = 0.1
-_HAS_MEMBERS: Final = (
-    errors.UNKNOWN_MEMBER_ID, errors.REBALANCE_IN_PROGRESS, errors.ILLEGAL_GENERATION, errors.NON_EMPTY_GROUP,
-)  # fmt: skip
 
 Offsets = Mapping[TopicPartition, int]
 
@@ -49,9 +46,9 @@ def reset_live_group(
         if code == errors.NONE:
             return _outcomes(name, wanted, due)
         deadline.pause(_PAUSE_S)
-        if deadline.expired or deadline.cancelled or not (code in _HAS_MEMBERS or errors.describe(code).retriable):
+        if deadline.expired or deadline.cancelled or not (code in HAS_MEMBERS or errors.describe(code).retriable):
             break
-    if code not in _HAS_MEMBERS:
+    if code not in HAS_MEMBERS:
         raise refusal(f"committed offsets of group {name}", code)
     raise OperationFailed(
         f"the offsets of group {name} were not changed: its consumers rejoin too quickly after their removal",

@@ -58,8 +58,10 @@ def positions(state: State) -> dict[TopicPartition, int]:
     return {} if state is None else {place(name): offset for name, offset in state["offsets"].items()}
 
 
-def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sentence: str) -> tuple[Change, Step]:
-    """Return the change and the step that put a group at `offsets`, with its undo."""
+def moving(
+    group: str, state: State, offsets: Mapping[TopicPartition, int], sentence: str, source: State = None
+) -> tuple[Change, Step]:
+    """Return the change and the step that put a group at `offsets`, with its undo. `source`: the copied group."""
     resource = group_resource(group)
     current = positions(state)
     kind = None if state is None else state["type"]
@@ -73,22 +75,30 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
         GroupArguments(group=group), Risk.DESTRUCTIVE,
     )  # fmt: skip
     if state is not None:
-        arguments = _arguments(group, kind, {at: current.get(at) for at in offsets})
+        arguments = _arguments(group, kind, {at: current.get(at) for at in offsets}, state)
         restore = f"restore the offsets that group {group} had before they were changed"
         back = Undo(set_offsets.name, restore, arguments, Risk.DISRUPTIVE)
     step = Step(
-        set_offsets.name, sentence, _arguments(group, kind, offsets), Risk.DISRUPTIVE, (resource,),
+        set_offsets.name, sentence, _arguments(group, kind, offsets, source), Risk.DISRUPTIVE, (resource,),
         None if kind == SHARE else back,
     )  # fmt: skip
     return change, step
 
 
-def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, int | None]) -> SetOffsetsArguments:
-    return {
+def _arguments(
+    group: str, kind: str | None, offsets: Mapping[TopicPartition, int | None], source: State = None
+) -> SetOffsetsArguments:
+    """Return the arguments that commit the offsets with the metadata and leader epochs that they have in `source`."""
+    arguments: SetOffsetsArguments = {
         "group": group,
         "type": kind,
         "offsets": [[topic, number, offset] for (topic, number), offset in offsets.items()],
     }
+    for field in ("metadata", "leader_epochs"):
+        held = (source or {}).get(field, {})
+        if kept := {name: held[name] for name in map(key, offsets) if name in held}:
+            arguments[field] = kept
+    return arguments
 
 
 def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> str:
@@ -150,12 +160,13 @@ class CloneOffsets(NamedTuple):
             hint = "run `logctl group lag` to list committed offsets"
             raise OperationFailed(f"group {self.source} has no committed offsets to copy", hint)
         current = positions(target)
-        new = {at: offset for at, offset in held.items() if current.get(at) != offset}
+        differing = dict(source.get("metadata", {}).items() ^ (target or {}).get("metadata", {}).items())
+        new = {at: offset for at, offset in held.items() if current.get(at) != offset or key(at) in differing}
         if not new:
             note = f"group {self.target} already has the committed offsets of {self.source}"
             return Plan(title, notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
-        change, step = moving(self.target, target, new, sentence)
+        change, step = moving(self.target, target, new, sentence, source)
         if is_live(source):
             warnings += (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
         wants = SnapshotRequest(resources=(group_resource(self.target),))
@@ -221,7 +232,7 @@ class DeleteOffsets(NamedTuple):
         )
         undo = Undo(
             set_offsets.name, f"restore the deleted offsets of group {self.group}",
-            _arguments(self.group, kind, {at: current[at] for at in gone}), Risk.DISRUPTIVE,
+            _arguments(self.group, kind, {at: current[at] for at in gone}, state), Risk.DISRUPTIVE,
         )  # fmt: skip
         partitions = listed(map(place_text, gone), _NAMED)
         step = Step(
@@ -321,7 +332,7 @@ def _deletion(name: str, state: Mapping[str, Any]) -> Step:
     held = positions(state)
     undo = None
     if held and state["type"] != SHARE:
-        arguments = _arguments(name, state["type"], held)
+        arguments = _arguments(name, state["type"], held, state)
         undo = Undo(set_offsets.name, f"create group {name} again with its offsets", arguments, Risk.SAFE)
     what = f"its {len(held)} committed offsets" if len(held) != 1 else "its committed offset"
     sentence = f"delete {state['type']} group {name} and {what}"

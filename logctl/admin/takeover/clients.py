@@ -37,7 +37,8 @@ def offsets(arguments: SetOffsetsArguments) -> Operation:
         change, step = moving(group, state, wanted, f"reset group {group}: {moves_text(positions(state), wanted)}")
         if state is not None and arguments.get("remove_members"):
             change, step = with_removal(change, step, state)
-        return Plan(title, (change,), (step,), wants=wants)
+        lost = f"the offsets of group {group} are committed without their metadata, which only the author's journal has"
+        return Plan(title, (change,), (step,), warnings=(lost,) if "metadata" in arguments else (), wants=wants)
 
     setting = [StepOperation(wants, plan)] if wanted else []
     deleting = [DeleteOffsets(group, deleted, if_exists=True)] if deleted else []

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 _GROUPS_AT_ONCE: Final = 500
 _FIRST_FETCH_OF_MANY: Final = 8
-_HAS_MEMBERS: Final = (
+HAS_MEMBERS: Final = (
     errors.UNKNOWN_MEMBER_ID,
     errors.ILLEGAL_GENERATION,
     errors.REBALANCE_IN_PROGRESS,
@@ -48,6 +48,8 @@ class OffsetAndMetadata(NamedTuple):
 
 
 OffsetsByGroup = dict[str, dict[TopicPartition, OffsetAndMetadata]]
+CommitDetails = Mapping[TopicPartition, tuple[str, int]]
+"""The metadata and the leader epoch of each offset in a commit."""
 
 
 class StartOffset(NamedTuple):
@@ -247,21 +249,14 @@ def commit_offsets(
     def request(groups: list[str]) -> RequestMessage[Message]:
         wanted = offsets[groups[0]]
         numbers = {place: committed.offset for place, committed in wanted.items()}
-        if groups[0] in shares:
-            return _alter_request(cluster, groups[0], SHARE, numbers)
-        commit = commit_request(cluster, groups[0], numbers)
-        for topic in commit.topics:
-            for entry in topic.partitions:
-                entry.committed_metadata = wanted[topic.name, entry.partition_index].metadata
-        return commit
+        details = {place: (committed.metadata, -1) for place, committed in wanted.items()}
+        return _alter_request(cluster, groups[0], SHARE if groups[0] in shares else None, numbers, details)
 
     def results(groups: Sequence[str], response: Message) -> list[GroupResult]:
         return [GroupResult(groups[0], worst_code(response), None, None)]
 
     coordinators = known or Coordinators(cluster)
-    ask = partial(
-        coordinators.ask, request=request, read=results, deadline=deadline, final=_HAS_MEMBERS, together=False
-    )
+    ask = partial(coordinators.ask, request=request, read=results, deadline=deadline, final=HAS_MEMBERS, together=False)
     return set(in_parts(list(offsets), ask, failures).refused)
 
 
@@ -279,17 +274,31 @@ def in_parts(
 
 
 def alter_offsets(
-    coordinators: Coordinators, group: str, kind: str | None, offsets: Mapping[TopicPartition, int], deadline: Deadline
+    coordinators: Coordinators,
+    group: str,
+    kind: str | None,
+    offsets: Mapping[TopicPartition, int],
+    deadline: Deadline,
+    details: CommitDetails | None = None,
 ) -> LogctlError | None:
     """Set offsets without being a member, which the coordinator allows while the group is empty."""
-    return _change(coordinators, group, _alter_request(coordinators.cluster, group, kind, offsets), deadline)
+    return _change(coordinators, group, _alter_request(coordinators.cluster, group, kind, offsets, details), deadline)
 
 
 def _alter_request(
-    cluster: Cluster, group: str, kind: str | None, offsets: Mapping[TopicPartition, int]
+    cluster: Cluster,
+    group: str,
+    kind: str | None,
+    offsets: Mapping[TopicPartition, int],
+    details: CommitDetails | None = None,
 ) -> RequestMessage[Message]:
     if kind != SHARE:
-        return commit_request(cluster, group, offsets)
+        commit = commit_request(cluster, group, offsets)
+        if details:
+            for topic in commit.topics:
+                for entry in topic.partitions:
+                    entry.committed_metadata, entry.committed_leader_epoch = details[topic.name, entry.partition_index]
+        return commit
     from logctl.wire.messages import alter_share_group_offsets as wire
 
     topics = [

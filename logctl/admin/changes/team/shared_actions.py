@@ -126,7 +126,9 @@ SHARED_ARGUMENTS: Final[Mapping[str, Shape]] = {
     "throttles.set": object_of({"claim": _CLAIM, "replaces": FLAG}, implied=FLAG),
     "throttles.restore": object_of({"claim": _CLAIM}, implied=FLAG),
     "group.set_offsets": object_of(
-        {"group": NAME, "offsets": list_of(row_of(TOPIC, INT32, nullable(integer(-1))))}, remove_members=FLAG
+        {"group": NAME, "offsets": list_of(row_of(TOPIC, INT32, nullable(integer(-1))))},
+        remove_members=FLAG,
+        metadata=lambda _: None,  # application data: readers learn only that the commits have metadata
     ),
     "group.delete": object_of({"group": NAME}),
     "member.remove": object_of({"group": NAME, "member": NAME}),
