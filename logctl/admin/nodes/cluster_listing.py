@@ -77,7 +77,8 @@ def info_node(node: ClusterNode) -> InfoNode:
 
 
 def _info_headline(item: Mapping[str, Any]) -> str:
-    controller = "no controller" if item["controller"] is None else f"controller {item['controller']}"
+    absent = "controller unknown" if any(node["controller"] is None for node in item["nodes"]) else "no controller"
+    controller = absent if item["controller"] is None else f"controller {item['controller']}"
     version = f", metadata.version {item['metadata_version']}" if item["metadata_version"] else ""
     return (
         neutral(

@@ -49,12 +49,12 @@ from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
 from logctl.admin.nodes.refused_advice import refused_commands
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
-from logctl.admin.sharing.topics import discover_in
+from logctl.admin.sharing.topics import TEAM_TOPICS, discover_in
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.builds import NodeBuild, node_builds
 from logctl.client.admin.cluster import fenced_brokers, probe_brokers
-from logctl.client.admin.configs import Entity, describe_each, topic_configs
+from logctl.client.admin.configs import broker_settings, topic_configs
 from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
@@ -120,7 +120,7 @@ class ClusterView(NamedTuple):
     tiers: Mapping[str, TopicTier | None] = MappingProxyType({})
     """The settings of tiered topics; None for a topic whose settings cannot be read."""
     storage_faults: StorageFaults = StorageFaults()
-    fenced_addresses: Mapping[int, Address] = MappingProxyType({})
+    fenced_brokers: Mapping[int, ClusterBroker] = MappingProxyType({})
     is_between_waves: bool = False
     """Nothing moves, but the throttles belong to a reassignment that is starting, running or has only just ended."""
     builds: Mapping[int, NodeBuild] = MappingProxyType({})
@@ -131,6 +131,11 @@ class ClusterView(NamedTuple):
     rushed: frozenset[str] = frozenset()
     """The unseen parts whose time limit was too short to show that a node does not answer."""
     refused_commands: tuple[str, ...] = ()
+
+    @property
+    def unreachable(self) -> set[int]:
+        """The listed brokers that do not answer. `silent` also has the brokers that are slow or deny the request."""
+        return {broker for broker, error in self.silent.items() if unanswered(error)}
 
 
 _EXPIRING_DAYS: Final = 30
@@ -245,7 +250,7 @@ def look(
             read_bytes = cluster.client.traffic_bytes - before_bytes
             budget = FOR_SETTINGS if factor == _SETTINGS_REUSE else FOR_FIGURES
             reuse.keep_if_idle(part, view.taken_s, _idle_state(part, view), read_bytes, budget)
-        if part == "log_dirs" and not any(map(unanswered, view.silent.values())):
+        if part == "log_dirs" and not view.unreachable:
             ahead.read_rest(cluster, view, deadline)
     view = view._replace(unseen=unseen)
     if "moves" in unseen and earlier is not None:
@@ -338,8 +343,9 @@ def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
         return view
     need(cluster, "DescribeConfigs", deadline)
     described, refused = topic_configs(cluster, names, deadline, ["min.insync.replicas"])
-    for error in refused.values():
-        raise error
+    for name, error in refused.items():
+        if not (name in TEAM_TOPICS and isinstance(error, AccessDenied)):
+            raise error
     values = {name: entry.value for name, entries in described.items() for entry in entries}
     return view._replace(min_isr={name: int(value) for name, value in values.items() if value})
 
@@ -360,21 +366,24 @@ def _with_log_dirs(cluster: Cluster, view: ClusterView, deadline: Deadline) -> C
 
 
 def _probed(cluster: Cluster, failures: Mapping[int, LogctlError], deadline: Deadline) -> Mapping[int, LogctlError]:
-    """Send a cheap request to the brokers that did not answer in time. A broker that answers now is slow, not down."""
+    """Send a cheap request to the brokers that did not answer. A broker that answers now is not down."""
     late = [broker for broker, error in failures.items() if unanswered(error)]
-    if not late or not deadline.expired:
+    if not late:
         return failures
-    running, silent = probe_brokers(cluster, late, deadline.at_least(_PROBE_S))
-    hint = "the broker or this machine is busy: raise --timeout"
-    slow = {broker: OperationFailed(f"broker {broker} runs, but did not answer in time", hint) for broker in running}
-    return {**failures, **(silent if deadline.timeout_s < _PROBE_S else {}), **slow}
+    fault, hint = "closed the connection", "repeat the command, and read the broker's log if the error remains"
+    if deadline.expired:
+        fault, hint = "did not answer in time", "the broker or this machine is busy: raise --timeout"
+    running, silent = probe_brokers(cluster, late, Deadline(_PROBE_S, whole=deadline))
+    serving = {broker: OperationFailed(f"broker {broker} runs, but {fault}", hint) for broker in running}
+    return {**failures, **(silent if deadline.timeout_s < _PROBE_S else {}), **serving}
 
 
 def _with_coordinators(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     if OFFSETS_TOPIC not in view.topics:
         return view
     leaders = {partition.number: partition.leader for partition in view.topics[OFFSETS_TOPIC].partitions}
-    return view._replace(coordinator_faults=group_coordinator_faults(cluster, leaders, view.silent, deadline))
+    faults = group_coordinator_faults(cluster, leaders, view.unreachable, deadline, must_answer=True)
+    return view._replace(coordinator_faults=faults)
 
 
 def _with_quorum(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -382,8 +391,8 @@ def _with_quorum(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clu
 
 
 def _with_fenced(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    addresses = {node_id: broker.address for node_id, broker in fenced_brokers(cluster, deadline).items()}
-    return view._replace(fenced=frozenset(addresses), fenced_addresses=addresses)
+    brokers = fenced_brokers(cluster, deadline)
+    return view._replace(fenced=frozenset(brokers), fenced_brokers=brokers)
 
 
 def _with_factors(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -391,16 +400,14 @@ def _with_factors(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
     wanted = {setting: topic for setting, topic in _FACTORS.items() if topic in view.topics}
     if not wanted:
         return view
-    described = describe_each(cluster, [Entity("broker", str(broker)) for broker in view.brokers], deadline, wanted)
-    if described.missing and not described.answers:
-        raise next(iter(described.missing.values()))
+    described = broker_settings(cluster, deadline, wanted, view.unreachable)
     factors: dict[str, int] = {}
-    for configs in described.answers.values():
+    for configs in described.values():
         for one in configs:
             if one.name in wanted and one.value:
                 topic = wanted[one.name]
                 factors[topic] = max(int(one.value), factors.get(topic, 0))
-    listed = {wanted.get(one.name) for configs in described.answers.values() for one in configs}
+    listed = {wanted.get(one.name) for configs in described.values() for one in configs}
     if METADATA_TOPIC in view.topics and METADATA_TOPIC not in listed:  # brokers list no defaults of plug-ins
         factors[METADATA_TOPIC] = _METADATA_FACTOR
     return view._replace(factors=factors)
@@ -411,21 +418,17 @@ def _with_throttles(cluster: Cluster, view: ClusterView, deadline: Deadline) -> 
 
 
 def _with_listeners(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    described = describe_each(cluster, [Entity("broker", str(broker)) for broker in view.brokers], deadline)
-    if described.missing and not described.answers:
-        raise next(iter(described.missing.values()))
-    found = {
-        int(entity.name): open_listeners({one.name: one.value for one in configs})
-        for entity, configs in described.answers.items()
-    }
-    switches = (one.value for configs in described.answers.values() for one in configs if one.name == SWITCH_SETTING)
+    described = broker_settings(cluster, deadline, None, view.unreachable)
+    found = {broker: open_listeners({one.name: one.value for one in configs}) for broker, configs in described.items()}
+    switches = (one.value for configs in described.values() for one in configs if one.name == SWITCH_SETTING)
     return view._replace(open_listeners=found, has_remote_storage="true" in switches)
 
 
 def _with_settings(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     if len(view.brokers) < 2:
         return view
-    return view._replace(differing_settings=differing_settings(read_shared_settings(cluster, deadline)))
+    settings = read_shared_settings(cluster, deadline, view.unreachable)
+    return view._replace(differing_settings=differing_settings(settings))
 
 
 def _with_certificates(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -453,8 +456,9 @@ def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) ->
     from logctl.admin.compaction.compaction import compaction_status
 
     found = compaction_status(cluster, (), deadline)
-    if found.failures and deadline.expired and not view.silent:
-        raise next(iter(found.failures.values()))
+    for broker in view.brokers.keys() - view.unreachable:
+        if (error := found.failures.get(f"broker {broker}")) and not isinstance(error, NotOffered):
+            raise error
     failed = ((one.place, one.broker, one.failure) for one in found.replicas if one.failure)
     return view._replace(
         uncompacted={f"{topic}-{number} on broker {node}": why for (topic, number), node, why in failed}
@@ -464,16 +468,15 @@ def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) ->
 def _with_damage(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     if not cluster.offers("DescribeDamage"):
         return view
-    answering = [broker for broker in view.brokers if broker not in view.silent or not unanswered(view.silent[broker])]
-    faults = read_storage_faults(cluster, answering, view.fenced_addresses, view.topics, deadline)
+    answering = view.brokers.keys() - view.unreachable
+    faults = read_storage_faults(cluster, answering, view.fenced_brokers, view.topics, deadline)
     return view._replace(storage_faults=faults)
 
 
 def _with_builds(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """Nodes that do not answer are left out, because other checks report them."""
-    silent = {broker for broker, error in view.silent.items() if unanswered(error)}
     voters = {voter.node_id for voter in view.quorum.voters} if view.quorum else set()
-    builds, unknown = node_builds(cluster, (view.brokers.keys() | voters) - silent - view.fenced, deadline)
+    builds, unknown = node_builds(cluster, (view.brokers.keys() | voters) - view.unreachable - view.fenced, deadline)
     for error in unknown.values():
         if isinstance(error, AccessDenied) and not builds:
             raise error
@@ -486,13 +489,12 @@ def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) 
     is_unused = OFFSETS_TOPIC in view.topics and TRANSACTIONS_TOPIC not in view.topics
     if is_unused or not cluster.offers("DescribeProducers"):
         return view
-    silent = {broker for broker, error in view.silent.items() if unanswered(error)}
-    answering = view.brokers.keys() - silent
+    answering = view.brokers.keys() - view.unreachable
     led = {
         name: [partition.number for partition in topic.partitions if partition.leader in answering]
         for name, topic in view.topics.items()
     }
-    found = blocking_transactions(cluster, led, int(time.time() * 1000), deadline, identify=not silent)
+    found = blocking_transactions(cluster, led, int(time.time() * 1000), deadline, identify=not view.unreachable)
     return view._replace(transactions=found)
 
 

@@ -10,9 +10,9 @@ from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partit
 from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.storage import describe_damage
-from logctl.client.connection.link import Address, NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.tier.names import METADATA_TOPIC
 
 _FENCED_PATIENCE_S: Final = 0.5
@@ -194,14 +194,15 @@ class StorageFaults(NamedTuple):
 def read_storage_faults(
     cluster: Cluster,
     brokers: Iterable[int],
-    fenced: Mapping[int, Address],
+    fenced: Mapping[int, ClusterBroker],
     topics: Mapping[str, Topic],
     deadline: Deadline,
 ) -> StorageFaults:
     """Ask these brokers, and briefly the fenced ones. Raises LogctlError if one of `brokers` has the API and does not
     answer, unless others report a fault."""
     gathered = describe_damage(cluster, {broker: cluster.address(broker) for broker in brokers}, deadline)
-    running = describe_damage(cluster, fenced, deadline.at_most(_FENCED_PATIENCE_S)).answers if fenced else {}
+    addresses = {node_id: broker.address for node_id, broker in fenced.items()}
+    running = describe_damage(cluster, addresses, deadline.at_most(_FENCED_PATIENCE_S)).answers if fenced else {}
     log_dirs = tuple(
         LogDirFault(broker, one.log_dir, one.is_closed, one.description, one.hint, one.is_full)
         for broker, response in sorted({**running, **gathered.answers}.items())

@@ -49,8 +49,10 @@ class ClusterNode(NamedTuple):
 
     @property
     def size_bytes(self) -> int | None:
-        """What its replicas take on disk."""
-        return None if self.log_dirs is None else sum(one.size_bytes for one in self.log_dirs)
+        """What its replicas take on disk; None if the node reports none of them."""
+        if self.log_dirs is None or (self.replicas and not any(log_dir.replicas for log_dir in self.log_dirs)):
+            return None
+        return sum(log_dir.size_bytes for log_dir in self.log_dirs)
 
     @property
     def release(self) -> str | None:
@@ -76,33 +78,23 @@ def list_nodes(cluster: Cluster, deadline: Deadline, *, brief: bool = False) -> 
         gathered = ask_each(cluster, deadline)
     view = look(cluster, deadline, ("quorum", "fenced", *(() if brief else ("topics", "log_dirs", "builds"))))
     features = {node: supported_by(answer) for node, answer in gathered.answers.items()}
-    fenced = _fenced(cluster, deadline) if view.fenced else {}
     failures: dict[str, LogctlError] = {
         _TITLES.get(part, part): error
         for part, error in view.unseen.items()
         if not isinstance(error, NotOffered) and part != "builds"  # the quorum needs the same right, and reports it
     }
     failures |= {f"broker {node}": error for node, error in (*gathered.missing.items(), *view.silent.items())}
-    return Nodes(tuple(_nodes(view, features, fenced)), failures, view.cluster_id)
+    return Nodes(tuple(_nodes(view, features)), failures, view.cluster_id)
 
 
 _TITLES = {"log_dirs": "log directories", "quorum": "quorum", "fenced": "fenced brokers"}
 
 
-def _fenced(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBroker]:
-    try:
-        return fenced_brokers(cluster, deadline)
-    except LogctlError:
-        return {}
-
-
-def _nodes(
-    view: ClusterView, features: Mapping[int, Mapping[str, tuple[int, int]]], fenced: Mapping[int, ClusterBroker]
-) -> list[ClusterNode]:
+def _nodes(view: ClusterView, features: Mapping[int, Mapping[str, tuple[int, int]]]) -> list[ClusterNode]:
     partitions = [one for topic in view.topics.values() for one in topic.partitions]
     leaders = Counter(one.leader for one in partitions)
     replicas = Counter(broker for one in partitions for broker in one.replicas)
-    brokers = {**view.brokers, **fenced}
+    brokers = {**view.brokers, **view.fenced_brokers}
     voters = {one.node_id: one for one in view.quorum.voters} if view.quorum else {}
     observers = {one.node_id: one for one in view.quorum.observers} if view.quorum else {}
     found = []
@@ -118,7 +110,7 @@ def _nodes(
                 broker.rack if broker else None,
                 tuple(roles),
                 _leads(view, node),
-                node in fenced if "fenced" not in view.unseen else None,
+                node in view.fenced if "fenced" not in view.unseen else None,
                 leaders[node],
                 replicas[node],
                 view.log_dirs.get(node),

@@ -5,11 +5,11 @@ the broker that leads or coordinates it. Ids, listeners, paths and tuning may di
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import same_value
-from logctl.client.admin.configs import Config, Entity, describe_each
+from logctl.client.admin.configs import Config, broker_settings
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.tier.names import INSTANCE_METADATA, SWITCH_SETTING, URL_SETTING
@@ -69,15 +69,14 @@ def _spellings(name: str) -> Collection[str]:
     return _DURATIONS.get(name, (name,))
 
 
-def read_shared_settings(cluster: Cluster, deadline: Deadline) -> BrokerSettings:
-    """Of the brokers that answer. Raises LogctlError when none does."""
+def read_shared_settings(
+    cluster: Cluster, deadline: Deadline, optional: Container[int] | None = None
+) -> BrokerSettings:
+    """Read the settings that should be equal on all brokers. Raises as `broker_settings`."""
     names = [spelling for name in (*_COMPARED, *_ONLY_INHERITED) for spelling in _spellings(name)]
-    described = describe_each(cluster, [Entity("broker", str(broker)) for broker in cluster.brokers], deadline, names)
-    if described.missing and not described.answers:
-        raise next(iter(described.missing.values()))
     return {
-        int(entity.name): {config.name: config for config in configs if config.value is not None}
-        for entity, configs in described.answers.items()
+        broker: {config.name: config for config in configs if config.value is not None}
+        for broker, configs in broker_settings(cluster, deadline, names, optional).items()
     }
 
 

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.transactions.producers import holds, transactions_of
+from logctl.admin.transactions.producers import holds, still_open, transactions_of
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import Wanted, edges
@@ -21,11 +21,12 @@ from logctl.client.admin.transactions import ProducerState, TransactionDescripti
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import LogctlError
 from logctl.common.system import shell_words
 
 _SHOWN: Final = 3
 _CLOCK_SKEW_MS: Final = 60_000
+_MOVED: Final = ("UNKNOWN_TOPIC_OR_PARTITION", "NOT_LEADER_OR_FOLLOWER", "LEADER_NOT_AVAILABLE", "OFFSET_NOT_AVAILABLE")
 
 
 class BlockedPartition(NamedTuple):
@@ -123,8 +124,8 @@ class BlockingTransaction(NamedTuple):
 def blocking_transactions(
     cluster: Cluster, partitions: Wanted, now_ms: int, deadline: Deadline, *, identify: bool = True
 ) -> tuple[BlockingTransaction, ...]:
-    """Oldest first. `identify`: ask the coordinators. Raises AccessDenied if the producers of a blocked partition may
-    not be described, and the partition's error if the time ran out. Other partitions that fail are left out."""
+    """Oldest first. `identify`: ask the coordinators. Raises the error of a partition that cannot be read, unless the
+    partition was deleted or is changing its leader."""
     ends = _ends_of_blocked(cluster, partitions, deadline)
     oldest = _oldest_open(cluster, ends, deadline)
     if not oldest:
@@ -136,21 +137,21 @@ def blocking_transactions(
         is_tracked = state.producer_id in known and holds(known[state.producer_id], state.place)
         (tracked.setdefault(state.producer_id, []) if is_tracked else untracked).append(state)
     found = [_tracked(known[producer_id], states, ends, now_ms) for producer_id, states in tracked.items()]
-    found += [
-        _untracked(state, known.get(state.producer_id), is_complete, ends, now_ms)
-        for state in _still_open(cluster, untracked, deadline)
-    ]
+    confirmed = still_open(cluster, untracked, deadline)
+    _raise_if_unread(confirmed.failures.values())
+    found += [_untracked(state, known.get(state.producer_id), is_complete, ends, now_ms) for state in confirmed.states]
     return tuple(sorted(found, key=lambda transaction: (not transaction.is_hanging, -(transaction.age_ms or 0))))
 
 
-def _raise_if_late(failures: Iterable[LogctlError], deadline: Deadline) -> None:
-    for failure in failures if deadline.expired else ():
-        raise failure
+def _raise_if_unread(failures: Iterable[LogctlError]) -> None:
+    for failure in failures:
+        if failure.kafka_name not in _MOVED:
+            raise failure
 
 
 def _ends_of_blocked(cluster: Cluster, partitions: Wanted, deadline: Deadline) -> dict[TopicPartition, Range]:
     found = edges(cluster, partitions, deadline, first=False)
-    _raise_if_late(found.failures.values(), deadline)
+    _raise_if_unread(found.failures.values())
     return {
         (topic, number): Range(stable, end)
         for topic in partitions
@@ -160,23 +161,11 @@ def _ends_of_blocked(cluster: Cluster, partitions: Wanted, deadline: Deadline) -
 
 
 def _oldest_open(cluster: Cluster, ends: Mapping[TopicPartition, Range], deadline: Deadline) -> list[ProducerState]:
-    if not ends:
-        return []
     producers = producers_of(cluster, ends, deadline)
-    for failure in producers.failures.values():
-        if isinstance(failure, AccessDenied):
-            raise failure
-    _raise_if_late(producers.failures.values(), deadline)
+    _raise_if_unread(producers.failures.values())
     newest_first = sorted(producers.states, key=lambda state: -state.start_offset)
     blocking = (state for state in newest_first if 0 <= state.start_offset < ends[state.place].end)
     return sorted({state.place: state for state in blocking}.values())
-
-
-def _still_open(cluster: Cluster, states: list[ProducerState], deadline: Deadline) -> list[ProducerState]:
-    """A transaction may have ended while the coordinators were asked."""
-    again = producers_of(cluster, [state.place for state in states], deadline).states if states else []
-    still_open = {(state.place, state.producer_id, state.start_offset) for state in again}
-    return [state for state in states if (state.place, state.producer_id, state.start_offset) in still_open]
 
 
 def _known(

@@ -3,14 +3,16 @@ oldest open transaction began."""
 
 from __future__ import annotations
 
-import time
-from collections.abc import Collection, Iterable
-from typing import NamedTuple
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.client.admin.transactions import ProducerState, TransactionDescription
 
 
 class OpenTransaction(NamedTuple):
@@ -33,6 +35,7 @@ def oldest_open(
 ) -> dict[TopicPartition, OpenTransaction]:
     """The transaction that each partition waits for; nothing if the cluster does not report it, or not to this
     client."""
+    from logctl.admin.transactions.producers import transactions_of
     from logctl.client.admin.transactions import producers_of
 
     try:
@@ -43,42 +46,17 @@ def oldest_open(
     for state in sorted(states, key=lambda state: -state.start_offset):
         if state.is_open:
             oldest[state.place] = state
-    ids = _ids_of(cluster, {state.producer_id for state in oldest.values()}, deadline)
-    ages_ms = _ages_ms(cluster, ids.values(), deadline)
-    return {
-        place: OpenTransaction(
-            ids.get(state.producer_id), state.producer_id, state.start_offset, ages_ms.get(state.producer_id)
-        )
-        for place, state in oldest.items()
-    }
-
-
-def _ages_ms(cluster: Cluster, ids: Collection[str], deadline: Deadline) -> dict[int, int]:
-    """Return the age of each open transaction by producer id. A start in the future is left out."""
-    from logctl.client.admin.transactions import describe_transactions
-
+    producer_ids = {state.producer_id for state in oldest.values()}
     try:
-        described = (
-            describe_transactions(cluster, ids, deadline.at_most(deadline.left_s / 2)).transactions if ids else []
-        )
+        known = transactions_of(cluster, producer_ids, deadline.at_most(deadline.left_s / 2))[0] if oldest else {}
     except LogctlError:
-        return {}
-    now_ms = int(time.time() * 1000)
-    return {
-        transaction.producer_id: now_ms - transaction.start_ms
-        for transaction in described
-        if transaction.is_open and 0 <= transaction.start_ms <= now_ms
-    }
+        known = {}
+    return {place: _identified(state, known.get(state.producer_id)) for place, state in oldest.items()}
 
 
-def _ids_of(cluster: Cluster, producer_ids: set[int], deadline: Deadline) -> dict[int, str]:
-    from logctl.client.admin.transactions import Wanted, list_transactions
-
-    if not producer_ids:
-        return {}
-    try:
-        wanted = Wanted(producer_ids=tuple(sorted(producer_ids)))
-        found = list_transactions(cluster, wanted, deadline.at_most(deadline.left_s / 2))
-    except LogctlError:
-        return {}
-    return {one.producer_id: one.transactional_id for one in found.transactions}
+def _identified(state: ProducerState, known: TransactionDescription | None) -> OpenTransaction:
+    """Return the transaction with its id and age at the coordinator. A start in the future gives no age."""
+    if known is None:
+        return OpenTransaction(None, state.producer_id, state.start_offset)
+    age_ms = now_ms() - known.start_ms if known.is_open and 0 <= known.start_ms <= now_ms() else None
+    return OpenTransaction(known.transactional_id, state.producer_id, state.start_offset, age_ms)

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from logctl.client.admin.transactions import (
+    Producers,
     ProducerState,
     TransactionDescription,
     Wanted,
@@ -71,14 +72,20 @@ def find_hanging(
             "the current user is not authorized to describe all transactional ids",
             "ask an administrator for the Describe permission on all transactional ids (*)",
         )
-    return FoundHanging(_still_open(cluster, hanging_among(old, known), deadline, broker), failures)
+    suspects = still_open(cluster, [hanging.state for hanging in hanging_among(old, known)], deadline, broker)
+    failures.update((f"{topic}-{number}", error) for (topic, number), error in suspects.failures.items())
+    return FoundHanging(hanging_among(suspects.states, known), failures)
 
 
-def _still_open(cluster: Cluster, hanging: list[Hanging], deadline: Deadline, broker: int | None) -> list[Hanging]:
-    """Those that are open even now: one that ended while the coordinators were asked does not hang."""
-    again = producers_of(cluster, {one.state.place for one in hanging}, deadline, broker) if hanging else None
-    now = {(one.place, one.producer_id, one.start_offset) for one in again.states} if again is not None else set()
-    return [one for one in hanging if (one.state.place, one.state.producer_id, one.state.start_offset) in now]
+def still_open(
+    cluster: Cluster, states: list[ProducerState], deadline: Deadline, broker: int | None = None
+) -> Producers:
+    """Return the states whose transactions did not end while the coordinators were asked, and the partitions of which
+    that is unknown."""
+    again = producers_of(cluster, {state.place for state in states}, deadline, broker)
+    now = {(state.place, state.producer_id, state.start_offset) for state in again.states}
+    unchanged = [state for state in states if (state.place, state.producer_id, state.start_offset) in now]
+    return Producers(unchanged, again.failures)
 
 
 def transactions_of(

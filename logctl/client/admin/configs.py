@@ -6,7 +6,7 @@ of any broker in one request.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.refusals import classified_refusal
@@ -166,6 +166,20 @@ def describe_settings(
     for error in settings.missing.values():
         raise error
     return settings.answers[entity]
+
+
+def broker_settings(
+    cluster: Cluster, deadline: Deadline, names: Iterable[str] | None = None, optional: Container[int] | None = None
+) -> dict[int, list[Config]]:
+    """Return the settings of each running broker.
+
+    Raises the error of a broker that is not `optional`, or if no broker answers. With None, each broker is optional.
+    """
+    described = describe_each(cluster, [Entity("broker", str(broker)) for broker in cluster.brokers], deadline, names)
+    for entity, error in described.missing.items():
+        if not described.answers or (optional is not None and int(entity.name) not in optional):
+            raise error
+    return {int(entity.name): configs for entity, configs in described.answers.items()}
 
 
 def describe_each(

@@ -59,21 +59,30 @@ def offline_coordinators(leaders: Mapping[int, int | None]) -> CoordinatorFaults
 
 
 def group_coordinator_faults(
-    cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
+    cluster: Cluster,
+    leaders: Mapping[int, int | None],
+    skipped: Collection[int],
+    deadline: Deadline,
+    must_answer: bool = False,
 ) -> CoordinatorFaults:
     """Return the partitions of `__consumer_offsets` that no coordinator serves, after a short wait for new leaders.
 
     `leaders`: the leader of each partition. `skipped`: brokers whose failure the caller already reports.
+    `must_answer`: raise the error of any other leader that does not answer, unless a fault was found.
     """
     handover, backoff = deadline.at_most(min(_HANDOVER_S, deadline.left_s / 2)), Backoff()
-    while (faults := probe_coordinators(cluster, leaders, skipped, deadline)) and not handover.expired:
+    while (faults := probe_coordinators(cluster, leaders, skipped, deadline, must_answer)) and not handover.expired:
         backoff.pause(handover)
         leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
     return offline_coordinators(leaders) | faults
 
 
 def probe_coordinators(
-    cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
+    cluster: Cluster,
+    leaders: Mapping[int, int | None],
+    skipped: Collection[int],
+    deadline: Deadline,
+    must_answer: bool = False,
 ) -> CoordinatorFaults:
     """Ask each leader once, and return the partitions that it does not serve."""
     from logctl.client.admin.group_kinds import describe_classic_request
@@ -92,6 +101,8 @@ def probe_coordinators(
             if group.error_code in _FAULT_CODES:
                 fault = CoordinatorFault(broker, group.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS)
                 faults.setdefault(fault, []).append(partition_for(group.group_id, len(leaders)))
+    if must_answer and gathered.missing and not (faults or offline_coordinators(leaders)):
+        raise next(iter(gathered.missing.values()))
     if not faults or description_of(cluster, deadline).fact(Trait.GROUP_HASH).is_offered:
         return faults
     return _confirmed(cluster, faults, _probe_ids(len(leaders)), deadline)

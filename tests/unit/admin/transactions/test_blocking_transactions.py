@@ -130,3 +130,34 @@ def test_the_cause_names_the_groups_that_its_transaction_blocks():
         for group, number in (("fraud", 1), ("billing", 1), ("audit", 0))
     ]
     assert causes(view(OPEN), backlogs=backlogs)[0]["effects"][0] == "blocks 2 groups: billing, fraud"
+
+
+def lose_requests(scripted, api):
+    scripted.answer(api, lambda *_: scripted.brokers[1].hang_up())
+
+
+@pytest.mark.parametrize("api", ["ListOffsets", "DescribeProducers"])
+def test_a_request_that_fails_before_the_deadline_leaves_the_check_unmade(api):
+    with unlisted_transaction() as (cluster, scripted):
+        lose_requests(scripted, api)
+        [finding] = find(cluster, ["open-transactions"], Deadline(30))
+    assert finding.serious
+    assert finding.obstacle is not None
+
+
+@pytest.mark.parametrize(
+    "failures",
+    [
+        lambda cluster: find(cluster, ["open-transactions"], Deadline(30))[0].obstacle,
+        lambda cluster: find_hanging(cluster, [("t", 0)], 10**12, 1000, Deadline(30), None).failures,
+    ],
+)
+def test_a_transaction_whose_second_reading_is_lost_does_not_count_as_ended(failures):
+    with unlisted_transaction() as (cluster, scripted):
+
+        def list_nothing(*_):
+            lose_requests(scripted, "DescribeProducers")
+            return ListTransactionsResponse()
+
+        scripted.answer("ListTransactions", list_nothing)
+        assert failures(cluster)
