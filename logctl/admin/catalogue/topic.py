@@ -73,7 +73,7 @@ class TopicFacts(TypedDict):
     internal: Annotated[bool, "whether the topic is internal"]
     partitions: int
     replication_factor: int
-    size_bytes: Annotated[int | None, "total size of all replicas of the topic; null if no broker reports sizes"]
+    size_bytes: Annotated[int | None, "total size of all replicas of the topic; null if no broker reports a replica"]
     large: Annotated[bool, "whether the topic exceeds 100 MB, or is among the largest topics of a small cluster"]
     tiered: Annotated[bool | None, "whether the topic uses tiered storage; null if its settings cannot be read"]
     local_retention_ms: Annotated[
@@ -86,9 +86,8 @@ def _topic_facts(view: ClusterView) -> list[TopicFacts]:
     for directories in view.log_dirs.values():
         for replica in (replica for one in directories for replica in one.replicas):
             sizes[replica.topic] = sizes.get(replica.topic, 0) + replica.size_bytes
-    default = 0 if view.log_dirs else None
     large_bytes = _large_bytes(max((sizes.get(name, 0) for name in view.topics), default=0))
-    return [_facts_of(view, view.topics[name], sizes.get(name, default), large_bytes) for name in sorted(view.topics)]
+    return [_facts_of(view, view.topics[name], sizes.get(name), large_bytes) for name in sorted(view.topics)]
 
 
 def _large_bytes(largest_bytes: int) -> int:

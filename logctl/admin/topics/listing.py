@@ -129,7 +129,7 @@ class SizedTopic(RemoteSize, WriteRate):
     partitions: int
     leader_size_bytes: Annotated[int | None, "size of the topic's leader replicas; null if a leader's size is unknown"]
     size_bytes: Annotated[int, "disk space used by all reported replicas of the topic"]
-    complete: Annotated[bool, "whether every broker with a replica of the topic reported its size"]
+    complete: Annotated[bool, "whether the size of every replica of the topic was reported"]
     brokers: list[BrokerSize]
 
 

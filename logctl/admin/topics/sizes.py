@@ -37,7 +37,7 @@ class OnBroker(NamedTuple):
 
 class TopicSize(NamedTuple):
     """The disk space of one topic. `leader_bytes` None: the leader of a partition did not report it. `all_bytes` is the
-    sum of the reported sizes; `complete`: every broker with a replica reported. `tier`: None unless the topic is
+    sum of the reported sizes; `complete`: every replica was reported. `tier`: None unless the topic is
     tiered."""
 
     name: str
@@ -129,11 +129,12 @@ def _size_of(topic: Topic, held: dict[int, _Held], certain: set[int]) -> TopicSi
     having = Counter(chain.from_iterable(partition.replicas for partition in topic.partitions))
     reported = [size for size in leading if size is not None]
     sizes = {broker: sum(mine.logs.values()) + sum(mine.copies.values()) for broker, mine in held.items()}
+    is_whole = all(broker in held and len(held[broker].logs) >= count for broker, count in having.items())
     return TopicSize(
         topic.name,
         len(topic.partitions),
         sum(reported) if len(reported) == len(leading) else None,
         sum(sizes.values()),
-        certain.issuperset(having),
+        is_whole and certain.issuperset(having),
         tuple(OnBroker(broker, replicas, sizes.get(broker)) for broker, replicas in sorted(having.items())),
     )

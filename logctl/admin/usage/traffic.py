@@ -22,7 +22,7 @@ from logctl.admin.timeline.end_search import search_times
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.group_kinds import topics_read
-from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partition_offsets import edges, spots_at
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
@@ -124,18 +124,7 @@ def _search(
 def _leader_sizes(cluster: Cluster, logs: _Logs, deadline: Deadline) -> ByPartition:
     """Return the present size on the leader of each log that has lost records. Each replica deletes segments at its own
     time, so only this size matches the offsets that the leader has just reported."""
-    trimmed = [place for place, log in logs.items() if log.first]
-    led = {broker: {*places} for broker, places in cluster.by_leader(trimmed).items() if broker >= 0}
-    try:
-        log_dirs = describe_log_dirs(cluster, deadline, tuple(led), by_topic(trimmed)).found if led else ()
-    except LogctlError:
-        return {}
-    return {
-        place: replica.size_bytes
-        for log_dir in log_dirs
-        for replica in log_dir.replicas
-        if (place := (replica.topic, replica.partition)) in led.get(log_dir.broker, ()) and not replica.is_future
-    }
+    return leader_sizes(cluster, [place for place, log in logs.items() if log.first], deadline)
 
 
 def _storage(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> tuple[set[str], set[str], set[str]]:

@@ -2,6 +2,8 @@
 
 Each broker answers for itself, so all are asked at once; one that is down, or a directory that has failed, leaves the
 rest standing and is named.
+
+Redpanda reports the bucket of tiered storage as a further directory. A bucket is no disk, so it is left out here.
 """
 
 from __future__ import annotations
@@ -11,12 +13,12 @@ from itertools import chain
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.client.admin.refusals import classified_refusal
+from logctl.client.admin.refusals import classified_refusal, has_right
 from logctl.client.capabilities import need
 from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.description import Trait
+from logctl.client.description import Trait, description_of
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
     from logctl.wire.messages.describe_log_dirs import DescribeLogDirsResult
 
 _GONE: Final = "start the fenced broker, or remove it permanently with `logctl node decommission`"
+_BUCKET: Final = "remote://"
 
 
 class LogDirReplica(NamedTuple):
@@ -159,15 +162,29 @@ def log_dirs_by_broker(
     responses, missing = cluster.scatter(requests, deadline)
     answers = {}
     for node, response in responses.items():
-        # Before version 3 a refusal is an empty response.
-        if code := response.error_code or (errors.NONE if response.results else errors.CLUSTER_AUTHORIZATION_FAILED):
+        is_denied = not response.error_code and _is_denial(cluster, response.results, deadline)
+        if code := errors.CLUSTER_AUTHORIZATION_FAILED if is_denied else response.error_code:
             error = refusal(f"cannot describe the log directories of broker {node}", code)
             missing[node] = classified_refusal(cluster, Trait.LOG_DIRS, error, deadline)
             if isinstance(missing[node], NotOffered):
                 raise missing[node]
         else:
-            answers[node] = tuple(_log_dir(node, result) for result in response.results)
+            local = (result for result in response.results if not result.log_dir.startswith(_BUCKET))
+            answers[node] = tuple(_log_dir(node, result) for result in local)
     return Gathered(answers, missing)
+
+
+def _is_denial(cluster: Cluster, results: Collection[DescribeLogDirsResult], deadline: Deadline) -> bool:
+    """Return whether a response without an error code denies the request.
+
+    Before version 3, Apache Kafka denies with no directory. Redpanda denies with empty directories, and only then
+    lists an empty bucket. If a vendor lists no bucket, the user's rights distinguish a denial from an empty broker.
+    """
+    if any(result.topics or result.error_code for result in results):
+        return False
+    if not results or any(result.log_dir.startswith(_BUCKET) for result in results):
+        return True
+    return not description_of(cluster, deadline).is_standard and has_right(cluster, Trait.LOG_DIRS, deadline) is False
 
 
 def _log_dirs_and_failures(

@@ -27,15 +27,16 @@ def classified_refusal(cluster: Cluster, trait: Trait, error: LogctlError, deadl
     description = description_of(cluster, deadline)
     if description.is_standard:
         return error
-    if is_denied and not description.fact(trait).obstacle and not _has_right(cluster, trait, deadline):
+    if is_denied and not description.fact(trait).obstacle and not has_right(cluster, trait, deadline):
         return error
     return NotOffered(description.sentence(Support.REFUSED, trait.value), VENDOR_HINT)
 
 
-def _has_right(cluster: Cluster, trait: Trait, deadline: Deadline) -> bool:
-    """Return whether the cluster reports that the user has the right which Apache Kafka requires for the read."""
+def has_right(cluster: Cluster, trait: Trait, deadline: Deadline) -> bool | None:
+    """Return whether the user has the right which Apache Kafka requires for the read; None if that is not reported."""
     needs_configs = trait in (Trait.BROKER_SETTINGS, Trait.QUOTAS)
     operation = AclOperation.DESCRIBE_CONFIGS if needs_configs else AclOperation.DESCRIBE
     with suppress(LogctlError):
-        return bool(max(0, cluster_operations(cluster, deadline)) >> operation & 1)
-    return False
+        if (granted := cluster_operations(cluster, deadline)) >= 0:
+            return bool(granted >> operation & 1)
+    return None

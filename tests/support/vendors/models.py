@@ -14,6 +14,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from copy import deepcopy
 from pathlib import Path
 
 from support.clusters.real_cluster import running_nodes
@@ -105,12 +106,15 @@ def _partitions(metadata) -> list:
 
 class Redpanda(VendorModel):
     """From redpanda-data/redpanda of December 2024, src/v/kafka/server. In place of Redpanda's hash, a group lives in
-    the partition after Apache Kafka's. `absent_broker` is reported as a stopped broker is."""
+    the partition after Apache Kafka's. `absent_broker` is reported as a stopped broker is. The bucket holds 100
+    times the local bytes of `tiered_topics`. `may_describe_cluster` applies to DescribeLogDirs alone."""
 
     cluster_id = "redpanda.5d1c7a52-model"
     apis = BASIC_APIS + ACL_APIS + ADMIN_APIS
     hides_internal_topics = False
     absent_broker = None
+    tiered_topics = ()
+    may_describe_cluster = True
 
     def ignores(self, setting):
         names = r"min\.insync|min\.cleanable|compaction\.lag|throttled|unclean|index|jitter|preallocate|flush\.messages"
@@ -122,6 +126,20 @@ class Redpanda(VendorModel):
         for partition in _partitions(response):
             partition.isr_nodes, partition.offline_replicas = partition.replica_nodes, []
         _renumber(response.topics, "name", "partition_index", 1)
+        return response
+
+    def on_describe_log_dirs(self, request, forward):
+        response = forward()
+        [local] = response.results
+        if not self.may_describe_cluster:
+            local.topics = []
+        bucket = deepcopy(local)
+        bucket.log_dir = "remote://bucket"
+        bucket.topics = [topic for topic in bucket.topics if topic.name in self.tiered_topics]
+        for partition in _partitions(bucket):
+            partition.partition_size *= 100
+        if bucket.topics or not self.may_describe_cluster:
+            response.results = [local, bucket]
         return response
 
     def on_list_offsets(self, request, forward):

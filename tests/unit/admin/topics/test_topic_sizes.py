@@ -62,5 +62,5 @@ def test_a_missing_size_is_unknown() -> None:
     )
     assert (led_there.leader_bytes, led_there.all_bytes, led_there.complete) == (None, 5, False)
     assert led_there.brokers == (OnBroker(1, 1, 5), OnBroker(2, 1, None))
-    assert (without_leader.leader_bytes, without_leader.complete) == (None, True)
+    assert (without_leader.leader_bytes, without_leader.complete) == (None, False)
     assert elsewhere.complete is False, "broker 3 was not asked"
