@@ -39,9 +39,10 @@ from logctl.client.admin.offsets import pending_offsets
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, ranges
-from logctl.client.routing import Cluster
+from logctl.client.routing import Cluster, refusal
 from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import NotFound, OperationFailed, UsageError
+from logctl.wire import errors
 
 
 class ResetTo(Enum):
@@ -293,6 +294,9 @@ def _partitions(
     """Return every partition meant, each once. `:0,1` of topics that a group never read counts too."""
     wanted = list(topics)
     seen = cluster.refresh(deadline, [name for name, _ in wanted]).topics
+    for topic in seen:
+        if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+            raise refusal(f"cannot describe topic {topic.name}", topic.error_code)
     counts = {topic.name: len(topic.partitions) for topic in seen}
     missing = [name for name, _ in wanted if not counts.get(name)]
     if missing:

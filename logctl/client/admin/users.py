@@ -42,7 +42,8 @@ def list_users(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None
     from logctl.wire.messages.describe_user_scram_credentials import DescribeUserScramCredentialsRequest, UserName
 
     need(cluster, "DescribeUserScramCredentials", deadline)
-    wanted = None if names is None else [UserName(name) for name in dict.fromkeys(names)]
+    # An empty list means all users too. Apache Kafka never answers a denied request whose list is null.
+    wanted = [UserName(name) for name in dict.fromkeys(names or ())]
     response = cluster.ask(DescribeUserScramCredentialsRequest(users=wanted), deadline)
     if response.error_code != errors.NONE:
         raise refusal("cannot list the SCRAM users", response.error_code, response.error_message)

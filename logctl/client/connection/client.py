@@ -56,12 +56,13 @@ class Gathered(NamedTuple, Generic[KeyT, AnswerT]):
         return not self.missing
 
     def some(self) -> Gathered[KeyT, AnswerT]:
-        """Itself. Raises the error when no broker answered."""
+        """Itself. Raises the error when no broker answered; a denial comes before any other error."""
         if self.answers or not self.missing:
             return self
         errors = list(self.missing.values())
-        if len(errors) == 1:
-            raise errors[0]
+        for error in errors:
+            if len(errors) == 1 or isinstance(error, AccessDenied):
+                raise error
         raise Unreachable("no broker answered: " + "; ".join(error.message for error in errors), errors[0].hint)
 
 

@@ -137,13 +137,14 @@ def unread_causes(evidence: Evidence, down: set[int]) -> Iterator[Cause]:
     is_brief = evidence.all_read_ms is not None and evidence.now_ms - evidence.all_read_ms < _UNREAD_MS
     for name, error in evidence.unread.items():
         is_denied = isinstance(error, AccessDenied)
+        advice = "ask an administrator for the missing ACLs" if is_denied else "try again with a longer --timeout"
         yield cause(
             "not-permitted" if is_denied else "other",
             "info" if is_denied or down or is_brief else "warning",
             "cluster",
             f"Not all {name} were checked",
             error.message,
-            hint=_stall_hint(evidence.view, error) or error.hint or "try again with a longer --timeout",
+            hint=_stall_hint(evidence.view, error) or error.hint or advice,
             variant=f"unread {name}",
         ) | {"unchecked_since_ms": None if is_denied else evidence.all_read_ms or evidence.now_ms}
 

@@ -143,7 +143,7 @@ def test_a_first_offset_of_zero_is_committed():
 
 
 def test_a_reset_looks_up_pending_offsets_and_refuses_unknown_partitions(monkeypatch):
-    topic = SimpleNamespace(name="t", partitions=[Mock(partition_index=number) for number in (0, 1)])
+    topic = SimpleNamespace(name="t", error_code=0, partitions=[Mock(partition_index=number) for number in (0, 1)])
     cluster = Mock(refresh=lambda *_: Mock(topics=[topic]))
     calls = fix_results(monkeypatch, reset, ranges=TO_END.held, pending_offsets={("g", T1), ("g", T2), ("h", T0)})
     [text] = (
