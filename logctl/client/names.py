@@ -7,10 +7,14 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from logctl.common.errors import NotFound, OperationFailed, UsageError
-from logctl.common.patterns import PatternFinding, is_pattern
+from logctl.common.patterns import PatternFinding, is_pattern, matches
 from logctl.tier.names import METADATA_TOPIC
 
 _LEGAL_NAME: Final = re.compile(r"[a-zA-Z0-9._-]{1,249}")
+JOURNAL_TOPIC: Final = "_logctl_journal"
+STATE_TOPIC: Final = "_logctl_state"
+RULES_TOPIC: Final = "_logctl_rules"
+TEAM_TOPICS: Final = (JOURNAL_TOPIC, STATE_TOPIC, RULES_TOPIC)
 
 
 def legal(name: str) -> bool:
@@ -18,8 +22,14 @@ def legal(name: str) -> bool:
 
 
 def is_internal(topic: Any) -> bool:
-    """Of a topic in a Metadata response. Brokers do not mark the metadata of tiered storage as internal."""
-    return bool(topic.is_internal or topic.name == METADATA_TOPIC)
+    """Return whether a topic of a Metadata response is internal. Brokers mark neither the metadata topic of tiered
+    storage nor a team's topics."""
+    return bool(topic.is_internal or topic.name == METADATA_TOPIC or topic.name in TEAM_TOPICS)
+
+
+def asks_for_internal(topic: str, patterns: Iterable[str]) -> bool:
+    """Return whether a name or pattern that begins with an underscore selects the topic. `*` does not count."""
+    return any(pattern.startswith("_") and matches(topic, [pattern]) for pattern in patterns)
 
 
 def check_name(name: str) -> None:

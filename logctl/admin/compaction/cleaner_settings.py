@@ -51,6 +51,7 @@ TEMPORARY: Final = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
 TEMPORARY_TEXT: Final = ", ".join(map("=".join, TEMPORARY.items()))
 BY_SETTINGS: Final = "compaction.hurry"
 _BACKOFF: Final = "log.cleaner.backoff.ms"
+_DEFAULT_BACKOFF_MS: Final = 15_000
 _ROLL_S: Final = int(TEMPORARY["segment.ms"]) / 1000
 _POLL_S: Final = 0.5
 _MARKER_DELAY_S: Final = 2.0
@@ -199,17 +200,17 @@ def _trigger(
     outcomes = ExplainedOutcomes()
     for (_, topic), refused in changed.items():
         error = refused or restored.get(topic)
-        if error is None and not sizes.has_shrunk(topic) and deadline.timeout_s <= backoff_s:
+        if error is None and sizes.has_not_shrunk(topic) and deadline.timeout_s <= backoff_s:
             hint = f"raise --timeout: the log cleaner checks for work only every {backoff_s:g} s ({_BACKOFF})"
             error = OperationFailed(
                 f"topic {topic} did not shrink {deadline.limit}; its original compaction settings were restored", hint
             )
         if error is None and (left := by_topic(sorted(search.left)).get(topic)):
             reason, advice = _why_left(session, topic, left, closes_segments)
-            if sizes.has_shrunk(topic):
-                yield partitions_left(topic, left, reason, advice)
-            else:
+            if sizes.has_not_shrunk(topic):
                 error = sizes.nothing_removed(topic, f"old records remain in {partitions_text(left)}; {reason}", advice)
+            else:
+                yield partitions_left(topic, left, reason, advice)
         outcomes[compaction_of(topic)] = error
         outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, "logctl found no repeated key")
         if error is None:
@@ -265,10 +266,11 @@ def _unchecked(topic: str, search: KeySearch) -> Iterator[Remains]:
 
 
 def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
-    """Return how long the cleaner rests when nothing is due."""
+    """Return how long the cleaner rests when nothing is due; the default if the user may not read the setting."""
     broker = Entity("broker", str(min(cluster.brokers)))
-    values = {config.name: config.value for config in describe_settings(cluster, broker, deadline, (_BACKOFF,))}
-    return int(values.get(_BACKOFF) or 15_000) / 1000
+    configs = describe_each(cluster, [broker], deadline, (_BACKOFF,)).answers.get(broker, ())
+    values = {config.name: config.value for config in configs}
+    return int(values.get(_BACKOFF) or _DEFAULT_BACKOFF_MS) / 1000
 
 
 class LogSizes:
@@ -289,13 +291,14 @@ class LogSizes:
         self.last.update(sizes)
         return bool(progress)
 
-    def has_shrunk(self, topic: str) -> bool:
-        return any(name == topic for name, _ in self.shrunk)
+    def has_not_shrunk(self, topic: str) -> bool:
+        """Return whether the topic's size is reported, and none of its partitions has shrunk."""
+        return self.total_before(topic) is not None and not any(name == topic for name, _ in self.shrunk)
 
     def sentence(self, topic: str, why_not_smaller: str) -> str:
         """Return the result of a trigger for the operator."""
         effect = self._effect(topic)
-        if effect and not self.has_shrunk(topic):
+        if self.has_not_shrunk(topic):
             effect = f"the topic did not shrink ({effect}): {why_not_smaller}"
         elif effect and any(name == topic for name, _ in self.grown):
             effect += ", including the records that were written meanwhile"
@@ -303,8 +306,7 @@ class LogSizes:
 
     def nothing_removed(self, topic: str, reason: str, hint: str) -> OperationFailed:
         """Return the failure of a trigger that left records which compaction should remove."""
-        effect = self._effect(topic) or "size not reported"
-        return OperationFailed(f"topic {topic} did not shrink ({effect}): {reason}", hint)
+        return OperationFailed(f"topic {topic} did not shrink ({self._effect(topic)}): {reason}", hint)
 
     def total_before(self, topic: str) -> int | None:
         return _total(self.first, self.first, topic)

@@ -40,12 +40,13 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.storage import compact_partitions, describe_compaction
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.names import unknown_topics
+from logctl.client.names import TEAM_TOPICS, unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
@@ -110,7 +111,11 @@ def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadlin
         return CompactionStatus([], {}, is_exact=True)
     names = _existing(cluster, topics, deadline)
     if cluster.offers("DescribeCompaction"):
-        return _reported(cluster, names if topics else None, deadline)
+        status = _reported(cluster, names if topics else None, deadline)
+        for name in denied_topics(cluster, topics, deadline) if topics else ():
+            status.failures[name] = refusal(f"cannot describe topic {name}", errors.TOPIC_AUTHORIZATION_FAILED)
+        omitted = set(TEAM_TOPICS).difference(names)
+        return status._replace(replicas=[replica for replica in status.replicas if replica.place[0] not in omitted])
     compacted, failures = _compacted(cluster, names, deadline)
     _refuse_others(topics, compacted, failures)
     places = [place for place in cluster.leaders if place[0] in compacted]
@@ -130,7 +135,7 @@ def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> li
     names = [name for name in topics if not is_pattern(name)]
     refuse_regexes(names)
     if patterns := list(filter(is_pattern, topics)):
-        existing = _existing(cluster, (), deadline)
+        existing = _existing(cluster, (), deadline, patterns)
         report_patterns(patterns, existing, "topic", cluster.warn_operator)
         compacted, failures = _compacted(cluster, matching(existing, patterns), deadline)
         for pattern in patterns:
@@ -140,12 +145,15 @@ def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> li
     return list(dict.fromkeys(names))
 
 
-def _existing(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:
+def _existing(cluster: Cluster, topics: Sequence[str], deadline: Deadline, patterns: Sequence[str] = ()) -> list[str]:
+    """Return the named topics, or else all topics that a listing with these patterns has."""
     described = cluster.lookup(deadline, topics or None).topics
     missing = [topic.name for topic in described if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]
     if missing:
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])
-    return [topic.name for topic in described]
+    names = [topic.name for topic in described]
+    omitted = unmanaged_team_topics(cluster, names, (*topics, *patterns), deadline)
+    return [name for name in names if name not in omitted]
 
 
 def _compacted(
@@ -405,10 +413,10 @@ def _explain(
         size = size_text(sum(replica.held_bytes or 0 for replica in held))
         article = "the " if cause == "last stable offset" else ""
         reason = f"{size} of records cannot be compacted yet because of {article}{cause}"
-        if sizes.has_shrunk(topic):
-            yield partitions_left(topic, [replica.place[1] for replica in held], reason, _RELEASED_BY[cause])
-        else:
+        if sizes.has_not_shrunk(topic):
             outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
+        else:
+            yield partitions_left(topic, [replica.place[1] for replica in held], reason, _RELEASED_BY[cause])
     has_grown = any(name == topic for name, _ in sizes.grown)
     reason = "records were written during compaction" if has_grown else "each record is already the newest of its key"
     outcomes.sentences[resource] = sizes.sentence(topic, reason)

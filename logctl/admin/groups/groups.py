@@ -36,8 +36,9 @@ class GroupSelection(NamedTuple):
     kinds: tuple[str, ...] = ()
 
     def includes(self, group: GroupOverview) -> bool:
-        """Return whether a listed group is meant. The leases of a team's changes are meant only by their prefix."""
-        if group.name.startswith(LEASE_PREFIX) and not any(name.startswith(LEASE_PREFIX) for name in self.names):
+        """Return whether a listed group is meant. Leases and the lock of playbooks are meant only by their prefix."""
+        locks = LEASE_PREFIX, PLAYBOOK_LOCK_GROUP
+        if group.name.startswith(locks) and not any(name.startswith(locks) for name in self.names):
             return False
         if self.states and group.state.lower() not in self.states:
             return False

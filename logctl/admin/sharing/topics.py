@@ -7,16 +7,15 @@ from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary
 
 from logctl.client.deadline import Deadline
+from logctl.client.names import JOURNAL_TOPIC as JOURNAL_TOPIC
+from logctl.client.names import RULES_TOPIC as RULES_TOPIC
+from logctl.client.names import STATE_TOPIC as STATE_TOPIC
+from logctl.client.names import TEAM_TOPICS as TEAM_TOPICS
 from logctl.client.routing import Cluster, Metadata, metadata_request
 
 if TYPE_CHECKING:
     from logctl.client.connection.call import Call
     from logctl.wire.messages.metadata import MetadataResponse
-
-JOURNAL_TOPIC: Final = "_logctl_journal"
-STATE_TOPIC: Final = "_logctl_state"
-RULES_TOPIC: Final = "_logctl_rules"
-TEAM_TOPICS: Final = (JOURNAL_TOPIC, STATE_TOPIC, RULES_TOPIC)
 
 HISTORY: Final = (JOURNAL_TOPIC, 0)
 OPEN_WORK: Final = (STATE_TOPIC, 0)

@@ -13,7 +13,6 @@ from logctl.admin.changes.matched_topics import MatchedTopics, match_topics
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.topics.dashed_names import Build, for_partitions
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each
@@ -64,7 +63,7 @@ class MatchingChange(NamedTuple):
     def matched(self, session: Session) -> MatchedTopics:
         """Select among the cluster's topics. Raises as `match_topics`."""
         topics = session.cluster.refresh(session.deadline, None).topics
-        internal = {topic.name for topic in topics if is_internal(topic) or topic.name in TEAM_TOPICS}
+        internal = {topic.name for topic in topics if is_internal(topic)}
         matched = match_topics(self.patterns, [topic.name for topic in topics], named=self.names, internal=internal)
         if self.only and (rejected := self.only.rejected(session, {*matched.names} - {*self.names})):
             return matched._replace(

@@ -25,6 +25,7 @@ from logctl.admin.changes.snapshot import (
     observe_topics,
     topic_from,
 )
+from logctl.client.admin.cluster import unmanaged_team_topics
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal, no_match, unknown_topics
 from logctl.client.routing import Cluster
@@ -47,7 +48,7 @@ _TOPICS_PER_PAGE: Final = 400
 class TopicSelection(NamedTuple):
     """Which topics are meant: names and shell patterns, or a regular expression, or the topic with that id (base64);
     all when nothing is given. `missing_ok`: a name that does not exist, or a pattern without a match, is no failure;
-    `empty_ok`: the same for patterns only."""
+    `empty_ok`: the same for patterns only. `team_topics`: keep the `unmanaged_team_topics`."""
 
     names: tuple[str, ...] = ()
     regex: str | None = None
@@ -55,6 +56,7 @@ class TopicSelection(NamedTuple):
     topic_id: str | None = None
     missing_ok: bool = False
     empty_ok: bool = False
+    team_topics: bool = False
 
     def exact(self) -> tuple[str, ...]:
         """Return the names that are not patterns. These topics must exist."""
@@ -138,7 +140,16 @@ class FoundTopics(NamedTuple):
 def list_topics(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> FoundTopics:
     """Return the topics selected. Raises OperationFailed, with near names, when one that is named does not exist."""
     selection.check()
-    return _select(selection, observe_topics(cluster, selection.wants(), deadline), cluster.warn_operator)
+    found = _select(selection, observe_topics(cluster, selection.wants(), deadline), cluster.warn_operator)
+    return found._replace(topics=_shown(cluster, selection, found.topics, deadline))
+
+
+def _shown(cluster: Cluster, selection: TopicSelection, topics: list[Topic], deadline: Deadline) -> list[Topic]:
+    """Return the topics without the team's topics that a listing omits."""
+    if selection.team_topics or selection.topic_id or (selection.regex or "").startswith("_"):
+        return topics
+    omitted = unmanaged_team_topics(cluster, {topic.name for topic in topics}, selection.names, deadline)
+    return [topic for topic in topics if topic.name not in omitted]
 
 
 def describe_topics(
@@ -173,7 +184,8 @@ def pages(
         parts = _in_parts(cluster, listed, deadline)
     else:
         listed = FoundTopics([], {}, cluster.cluster_id)
-        parts = ([topic for topic in page if selection.holds(topic)] for page in _described(cluster, [], deadline))
+        held = ([topic for topic in page if selection.holds(topic)] for page in _described(cluster, [], deadline))
+        parts = (_shown(cluster, selection, topics, deadline) for topics in held)
     failures = dict(listed.failures)
     moving: Moves | None = {} if cluster.offers("ListPartitionReassignments") else None
     has_asked = False

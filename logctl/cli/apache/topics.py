@@ -222,7 +222,7 @@ def _selection(given: GivenOptions, *, missing_ok: bool) -> TopicSelection:
     if wanted is not None and legal(wanted):
         return TopicSelection((wanted,), internal=internal, missing_ok=missing_ok)
     expression = None if wanted is None else topic_pattern(wanted).pattern
-    return TopicSelection((), expression, internal, missing_ok=missing_ok)
+    return TopicSelection((), expression, internal, missing_ok=missing_ok, team_topics=True)
 
 
 def _chosen(session: Session, given: GivenOptions, *, missing_ok: bool = False) -> FoundTopics:

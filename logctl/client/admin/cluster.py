@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, KeysView, Mapping
+from collections.abc import Collection, Container, Iterable, KeysView, Mapping
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.capabilities import need
@@ -10,10 +10,12 @@ from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import Address, NotOffered
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
+from logctl.client.names import TEAM_TOPICS, asks_for_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, metadata_from, metadata_request, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
+from logctl.wire.access_control import AclOperation
 
 if TYPE_CHECKING:
     from logctl.wire.messages.describe_cluster import DescribeClusterResponse
@@ -65,6 +67,20 @@ def topic_operations(cluster: Cluster, names: Iterable[str] | None, deadline: De
         topic.name: 0 if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED else topic.topic_authorized_operations
         for topic in cluster.ask(metadata_request(names, operations=True), deadline).topics
         if topic.name is not None
+    }
+
+
+def unmanaged_team_topics(
+    cluster: Cluster, topics: Container[str], patterns: Collection[str], deadline: Deadline
+) -> set[str]:
+    """Return the team's topics among `topics` that the user sees only as a member, and that `patterns` do not ask for.
+
+    A member may not read the settings of these topics. Listings omit them, so that joining a team changes no result.
+    """
+    names = [name for name in TEAM_TOPICS if name in topics and not asks_for_internal(name, patterns)]
+    rights = topic_operations(cluster, names, deadline) if names else {}
+    return {
+        name for name, granted in rights.items() if granted >= 0 and not granted >> AclOperation.DESCRIBE_CONFIGS & 1
     }
 
 

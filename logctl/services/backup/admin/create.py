@@ -23,7 +23,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
-from logctl.client.names import is_internal, no_match
+from logctl.client.names import TEAM_TOPICS, is_internal, no_match
 from logctl.client.positions import Range, TopicPartition
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
@@ -31,7 +31,7 @@ from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, 
 from logctl.services.backup.admin.gaps import deleted_topics, held_partitions, replaced_topics
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.admin.restore_advice import replace_command
-from logctl.services.backup.admin.source import BackupSource
+from logctl.services.backup.admin.source import BackupSource, can_save
 from logctl.services.backup.model.points import (
     Point,
     PointIndex,
@@ -75,9 +75,8 @@ class CreateRequest(NamedTuple):
     def resolve(self, session: Session) -> ReadyPlan:
         location = self.store.locate(session)
         store = open_backups(location, session)
-        names = [
-            topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not is_internal(topic)
-        ]
+        topics = session.cluster.refresh(session.deadline, None).topics
+        names = [topic.name for topic in topics if can_save(topic.name, is_internal(topic), self.topics)]
         findings = checked_patterns(self.topics, names, "topic", "--topic")
         chosen = sorted(matching(names, self.topics or ["*"]))
         if self.topics and not chosen:
@@ -170,7 +169,7 @@ class PointRun:
         whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
         for sentence, is_gap in replaced_topics(self._store, self._points, whole, command):
             (self.gaps if is_gap else source.warnings).append(sentence)
-        absent = {name for point in self._points for name in point["topics"]}.difference(source.names)
+        absent = {name for point in self._points for name in point["topics"]}.difference(source.names, TEAM_TOPICS)
         source.warnings += deleted_topics(self._points, self._selected(absent))
 
     def _selected(self, names: Collection[str]) -> set[str]:

@@ -33,6 +33,7 @@ from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.wording import listed
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.deadline import Deadline
+from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import ranges
 from logctl.common.errors import (
     AccessDenied,
@@ -94,7 +95,7 @@ def with_saving(plan: Plan, session: Session) -> Plan:
 
     def saving(step: Step) -> Step:
         name = _deleted_topic(step)
-        if not name or (name in topics and topics[name].internal):
+        if not name or (name in topics and topics[name].internal and name not in TEAM_TOPICS):
             return step
         saved = SavedDeletion(store=location, name=name, label=os.urandom(8).hex())
         undo = Undo(_UNDELETE, f"restore topic {name} with its records and groups from {url}", saved)

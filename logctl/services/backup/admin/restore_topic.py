@@ -28,6 +28,7 @@ from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import now_ms
+from logctl.client.names import TEAM_TOPICS
 from logctl.common.errors import AccessDenied, Declined, LogctlError
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.joining import content_of
@@ -231,7 +232,7 @@ class TopicPlanner:
     def _checked_state(self, topic: Topic, command: str) -> TargetState:
         """Refuse a topic that plainly cannot take the records. The step compares all records."""
         content, factor = self._content, self._options.replication_factor
-        if topic.internal:
+        if topic.internal and topic.name not in TEAM_TOPICS:
             raise name_taken(topic.name)
         if any(topic.topic_id) and topic.id_text == self.saved["id"]:
             raise Declined(

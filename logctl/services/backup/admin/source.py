@@ -25,6 +25,7 @@ from logctl.client.admin.share_positions import read_share_positions, share_name
 from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff
+from logctl.client.names import TEAM_TOPICS, asks_for_internal
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches, matching
@@ -53,9 +54,8 @@ class BackupSource:
         self._deadline.renew()
         snapshot = observe(session, SnapshotRequest(None))
         self.cluster_id = snapshot.cluster_id or ""
-        self.names = sorted(
-            {*snapshot.failures, *(name for name, topic in snapshot.topics.items() if not topic.internal)}
-        )
+        allowed = (name for name, topic in snapshot.topics.items() if can_save(name, topic.internal, patterns))
+        self.names = sorted({*snapshot.failures, *allowed})
         chosen = [name for name in self.names if not patterns or matches(name, patterns)]
         for name in (name for name in patterns if not is_pattern(name) and name not in chosen):
             self.give_up(name, "the topic does not exist, is internal, or is hidden from this user")
@@ -181,3 +181,8 @@ class BackupSource:
                 self.left_out.append(f"{part} (the cluster offers none)")
             else:
                 self.failures.append(f"{part} are not saved: {error.message}")
+
+
+def can_save(topic: str, is_internal: bool, patterns: Sequence[str]) -> bool:
+    """Return whether a backup may select the topic. A team's topics need a name or pattern that begins with `_`."""
+    return not is_internal or (topic in TEAM_TOPICS and asks_for_internal(topic, patterns))

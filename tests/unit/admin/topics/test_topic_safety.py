@@ -44,6 +44,7 @@ def test_only_a_running_trigger_of_the_same_topic_refuses_another():
     ("samples", "progress"), [([10, 8, 6], [False, True, True]), ([12, 8, 9, 7], [False, True, False, False])]
 )
 def test_steady_writes_cannot_prolong_the_temporary_settings(samples, progress):
-    sizes = LogSizes({("orders", 0): 10})
+    sizes = LogSizes({("orders", 0): 10, ("prices", 0): 10})
+    assert not sizes.has_not_shrunk("unreported")
     assert [sizes.update({("orders", 0): size}) for size in samples] == progress
-    assert (sizes.has_shrunk("orders"), sizes.has_shrunk("prices")) == (True, False)
+    assert (sizes.has_not_shrunk("orders"), sizes.has_not_shrunk("prices")) == (False, True)
