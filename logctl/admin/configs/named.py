@@ -9,6 +9,7 @@ from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
 from logctl.admin.contexts.session import Session
+from logctl.client.admin.cluster import unmanaged_team_topics
 from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
 from logctl.client.names import is_internal, refuse_patterns
 from logctl.common.errors import UsageError
@@ -61,7 +62,8 @@ class Named(NamedTuple):
 
 def _matching(session: Session, pattern: str, *, is_change: bool = False) -> list[Entity]:
     topics = {topic.name: topic for topic in session.cluster.refresh(session.deadline, None).topics}
-    matched = match_topics([pattern], topics)
+    omitted = unmanaged_team_topics(session.cluster, topics, [pattern], session.deadline)
+    matched = match_topics([pattern], [name for name in topics if name not in omitted])
     internal = [name for name in matched.names if is_change and is_internal(topics[name])]
     for sentence in (*matched.warnings, *(f"{pattern} also selects the internal topic {name}" for name in internal)):
         session.cluster.warn_operator(sentence)

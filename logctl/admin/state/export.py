@@ -16,7 +16,7 @@ from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC
+from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
@@ -181,20 +181,18 @@ def _topics(
     cluster: Cluster, scope: OwnerScope, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> list[dict[str, Any]]:
     snapshot = observe_topics(cluster, SnapshotRequest(None, configs=True), deadline)
-    failures.update({name: one for name, one in snapshot.failures.items() if scope.covers("topics", name)})
+    skipped = {name for name, topic in snapshot.topics.items() if topic.internal}.difference(TEAM_TOPICS)
+    skipped.update(name for name in TEAM_TOPICS if not scope.names_topic(name))
+    covered = {name for name in (*snapshot.topics, *snapshot.failures) if scope.covers("topics", name)} - skipped
+    failures.update({name: error for name, error in snapshot.failures.items() if name in covered})
     for name in misnamed(cluster, scope, "topics", {*snapshot.topics, *snapshot.failures}):
         failures[name] = unknown_topics([name], list(snapshot.topics))
-    chosen = {
-        name: topic
-        for name, topic in sorted(snapshot.topics.items())
-        if not topic.internal and name not in failures and scope.covers("topics", name)
-    }
+    chosen = {name: snapshot.topics[name] for name in sorted(covered - failures.keys())}
     by_reason: dict[str, list[str]] = {}
     for name, held in service_topics(
         cluster, [name for name in chosen if not scope.names_topic(name)], deadline
     ).items():
-        if name not in (JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC):
-            by_reason.setdefault(held.reason, []).append(name)
+        by_reason.setdefault(held.reason, []).append(name)
         del chosen[name]
     for reason, names in sorted(by_reason.items()):
         cluster.warn_operator(f"not exported unless named with --topic: {', '.join(sorted(names))} ({reason})")

@@ -20,7 +20,7 @@ from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics
 from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity
-from logctl.client.names import near_names
+from logctl.client.names import TEAM_TOPICS, near_names
 
 if TYPE_CHECKING:
     from logctl.admin.state.plan import ApplyState
@@ -51,7 +51,7 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
         if topic is None:
             counts = wanted.partitions, wanted.replication_factor
             part.given.append(CreateTopic(wanted.name, *counts, wanted.configs or {}).plan(snapshot))
-        elif topic.internal:
+        elif topic.internal and topic.name not in TEAM_TOPICS:
             part.refused.append(f"{where}: topic {topic.name} is an internal topic and cannot be declared")
         else:
             part.refused.extend(_impossible(wanted, topic, where, snapshot, moved))

@@ -16,7 +16,7 @@ from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, configure
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, topic_tier
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity
-from logctl.client.names import check_name, unknown_topics
+from logctl.client.names import TEAM_TOPICS, check_name, unknown_topics
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import span_ms
 from logctl.common.errors import OperationFailed, UsageError
@@ -131,7 +131,7 @@ class EnableTier(NamedTuple):
         return plan._replace(summary=(self._summary(after),), warnings=warnings)
 
     def _refuse_unfit(self, settings: _TopicSettings, snapshot: Snapshot) -> None:
-        if self.topic in snapshot.topics and snapshot.topics[self.topic].internal:
+        if self.topic in snapshot.topics and snapshot.topics[self.topic].internal and self.topic not in TEAM_TOPICS:
             raise OperationFailed(f"topic {self.topic} is an internal topic, and cannot use tiered storage")
         if "compact" in entries_of(settings.values.get("cleanup.policy") or ""):
             raise OperationFailed(

@@ -367,11 +367,10 @@ class DeleteTopics(NamedTuple):
             raise unknown_topics(absent, snapshot.names or tuple(snapshot.topics))
         spared = set() if self.internal else {name for name, topic in snapshot.topics.items() if topic.internal}
         named = [name for name in self.names if name in snapshot.topics]
-        skipped = () if self.internal else spared.union(TEAM_TOPICS)
         matched = match_topics(
-            self.patterns, snapshot.topics, named=named, internal=skipped, regex=self.regex, missing_ok=self.if_exists
+            self.patterns, snapshot.topics, named=named, internal=spared, regex=self.regex, missing_ok=self.if_exists
         )
-        if refused := [name for name in named if name in spared]:
+        if refused := [name for name in named if name in spared and name not in TEAM_TOPICS]:
             raise _not_ours(refused[0])
         present = [snapshot.topics[name] for name in matched.names]
         return Plan(
