@@ -21,8 +21,11 @@ def measure(monkeypatch):
         BrokerLogDir(broker, "/a", None, None, False, (LogDirReplica(*PLACE, size, 0, False),))
         for broker, size in ((1, 9000), (2, 12_000))
     ]
-    cluster = Mock(topic_ids={"short": None}, by_leader=lambda places: {1: [*places]})
-    monkeypatch.setattr(traffic, "describe_log_dirs", lambda *_: Mock(found=log_dirs))
+    cluster = Mock(topic_ids={"short": None}, brokers=(1, 2), by_leader=lambda places: {1: [*places]})
+    monkeypatch.setattr(
+        "logctl.client.admin.log_dirs.log_dirs_by_broker",
+        lambda _, asked, __: Mock(answers={broker: [log_dirs[broker - 1]] for broker in asked}, missing={}),
+    )
     monkeypatch.setattr(traffic, "spots_at", lambda *_: Mock(found={}))
     monkeypatch.setattr(traffic, "_storage", lambda *_: (set(), set(), set()))
     monkeypatch.setattr(traffic, "_shorter_spans_ms", lambda *_: {})
