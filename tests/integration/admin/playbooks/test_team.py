@@ -155,7 +155,8 @@ def test_a_repeated_run_waits_for_each_lease_of_the_killed_run(shell, bob, addre
 
 def test_an_export_names_what_an_unfinished_run_has_changed(shell, bob, name):
     run_id = abandon(shell, bob, shell.write(BACKFILL, PARAMETERS), name, QUOTA_SET)
-    summary = bob.json("group", "lag", "--summary")["groups"]
+    assert "logctl-playbooks" not in bob("group", "lag", "--summary").out
+    summary = bob.json("group", "lag", "logctl-playbooks", "--summary")["groups"]
     assert [group["total_lag"] for group in summary if group["name"] == "logctl-playbooks"] == [0]
     assert re.search(f"playbook run {run_id} .* has changed quota user={name},", bob("state", "export").err)
     assert run_id not in bob("state", "export", "--kind", "users").err
