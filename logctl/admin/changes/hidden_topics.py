@@ -9,7 +9,6 @@ from collections import defaultdict
 from collections.abc import Collection
 from typing import Final
 
-from logctl.admin.changes.snapshot import HiddenTopics
 from logctl.admin.wording import counted
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.log_dirs import describe_log_dirs
@@ -22,8 +21,10 @@ PROBE: Final = "logctl-probe"
 _REQUEST_S: Final = 5.0
 
 
-def read_hidden_topics(cluster: Cluster, visible: Collection[str], deadline: Deadline) -> HiddenTopics:
-    """Return the hidden topics. `visible` are topics that the user is known to see."""
+def read_hidden_topics(
+    cluster: Cluster, visible: Collection[str], deadline: Deadline
+) -> tuple[dict[str, set[int]], bool]:
+    """Return the fields of `HiddenTopics`. `visible` are topics that the user is known to see."""
     unlisted: dict[str, set[int]] = defaultdict(set)
     try:
         directories = describe_log_dirs(cluster, deadline.at_most(min(_REQUEST_S, deadline.left_s / 2)))
@@ -36,7 +37,7 @@ def read_hidden_topics(cluster: Cluster, visible: Collection[str], deadline: Dea
                 unlisted[replica.topic].add(directory.broker)
     names = sorted(unlisted) if is_listed else [*sorted(unlisted), PROBE]
     denied = denied_topics(cluster, names, deadline) if names else set()
-    return HiddenTopics({name: unlisted[name] for name in sorted(denied & unlisted.keys())}, PROBE not in denied)
+    return {name: unlisted[name] for name in sorted(denied & unlisted.keys())}, PROBE not in denied
 
 
 def hidden_text(count: int) -> str:

@@ -316,7 +316,7 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
     if wants.hidden:
         from logctl.admin.changes.hidden_topics import read_hidden_topics
 
-        seen = seen._replace(hidden=read_hidden_topics(cluster, topics, deadline))
+        seen = seen._replace(hidden=HiddenTopics(*read_hidden_topics(cluster, topics, deadline)))
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 
