@@ -38,7 +38,8 @@ def offsets(arguments: SetOffsetsArguments) -> Operation:
         if state is not None and arguments.get("remove_members"):
             change, step = with_removal(change, step, state)
         lost = f"the offsets of group {group} are committed without their metadata, which only the author's journal has"
-        return Plan(title, (change,), (step,), warnings=(lost,) if "metadata" in arguments else (), wants=wants)
+        warnings = (lost,) if "metadata" in arguments else ()
+        return Plan(title, (change,), (step,), warnings=warnings, not_undone=warnings, wants=wants)
 
     setting = [StepOperation(wants, plan)] if wanted else []
     deleting = [DeleteOffsets(group, deleted, if_exists=True)] if deleted else []
