@@ -120,6 +120,7 @@ SHARED_ARGUMENTS: Final[Mapping[str, Shape]] = {
         request=NAME,
         factor_topics=list_of(TOPIC),
         rates_ms=integer(1),
+        drains=list_of(INT32),
     ),
     "move.cancel": object_of({"partitions": _PLACES}),
     "replica-dir.move": object_of({"broker": INT32, "replicas": list_of(row_of(TOPIC, INT32, NAME), 1)}),
