@@ -7,6 +7,7 @@ from contextlib import nullcontext
 from copy import copy
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.events import GateRefusal
 from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
 from logctl.admin.changes.operation import overlaid
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
@@ -194,6 +195,8 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
                 if one.has_no_undo:
                     raise OperationFailed(NO_UNDO)
                 back = planner.plan(UndoPlan(plan))
+            except GateRefusal:
+                raise  # the step can be undone once the gate is open
             except (Declined, OperationFailed) as error:
                 plans.leave(plan)
                 yield PlannedStep(key, title, STAYS, (error.message,))

@@ -24,7 +24,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.cluster_lock import only_run_on
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.changes.events import Remains, StepStarted
+from logctl.admin.changes.events import GateRefusal, Remains, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, owner_name
@@ -533,6 +533,8 @@ class PlaybookRun:
                 if one.has_no_undo:
                     raise OperationFailed(NO_UNDO)
                 run = plan_change(self._now(), UndoPlan(plan), origin)
+            except GateRefusal:
+                raise  # the step can be undone once the gate is open
             except (Declined, OperationFailed) as error:
                 plans.leave(plan)
                 stays.append(error.message)
