@@ -256,7 +256,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
     run = ChangeRun(session, with_saved_deletions(plan, session), origin)
-    return _with_reverts(_assessed(_throttled_undo(run, operation) if origin.undoes else run, wants, snapshot))
+    return _with_reverts(_assessed(run, wants, snapshot))
 
 
 def _with_reverts(run: ChangeRun) -> ChangeRun:
@@ -266,18 +266,6 @@ def _with_reverts(run: ChangeRun) -> ChangeRun:
 
         run.plan = with_reverts(run.plan, run.session)
     return run
-
-
-def _throttled_undo(run: ChangeRun, operation: Operation) -> ChangeRun:
-    """Return the run with a throttle for the replicas that the undo of a journalled plan copies back."""
-    from logctl.admin.changes.undo import UndoPlan
-
-    if not isinstance(operation, UndoPlan) or all(step.action != "replicas.move" for step in run.plan.steps):
-        return run
-    from logctl.admin.moves.undo_throttle import with_default_throttle, with_present_lists
-
-    undo = with_present_lists(run.plan, run.session)
-    return ChangeRun(run.session, with_default_throttle(undo, run.session), run.origin)
 
 
 def with_saved_deletions(plan: Plan, session: Session) -> Plan:

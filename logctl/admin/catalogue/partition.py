@@ -218,17 +218,14 @@ def move(
     from logctl.admin.moves.continuation import ContinuableMoves
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.moves.move_partitions import MovePartitions, move_to_brokers
-    from logctl.admin.moves.reassignment_files import read_targets
-    from logctl.common.files.text import read_text, source_name
+    from logctl.admin.moves.reassignment_files import read_reassignment
 
     pace = pace_or_default(throttle, batch, per_broker, allow)
     if reassignment_json_file is None:
         return move_to_brokers(partitions, to, pace)
     if partitions or to is not None:
         raise UsageError("--reassignment-json-file cannot be combined with partition names or --to")
-    text = read_text(reassignment_json_file, "--reassignment-json-file")
-    targets = read_targets(text, source_name(reassignment_json_file))
-    return ContinuableMoves(MovePartitions({}, listed=targets, pace=pace))
+    return ContinuableMoves(MovePartitions({}, listed=read_reassignment(reassignment_json_file), pace=pace))
 
 
 @change(

@@ -126,6 +126,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     assert isinstance(operation, Reassign)
     operation.check()
     schedule, report = operation.previewed(session)
+    report["gates"] = [{"gate": closed.gate, "sentence": closed.sentence} for closed in schedule.closed]
     if save is not None:
         write_reassignment(save, schedule.moves)
         pace = f"--throttle {quote(arguments['throttle'])}"

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
+from logctl.admin.changes.hidden_topics import hidden_text
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.moves.capacities import used_shares
 from logctl.admin.moves.facts import facts_of, racks_of
@@ -66,3 +67,10 @@ def brokers_before_after(
         }
         for broker in sorted({*running, *(broker for broker, _ in replicas)})
     ]
+
+
+def hidden_notes(snapshot: Snapshot) -> list[str]:
+    """Return a sentence if the brokers' figures lack hidden topics."""
+    count, is_complete = len(snapshot.hidden.brokers), snapshot.hidden.is_complete
+    topics = hidden_text(count) if is_complete else "any topics that the current user is not authorized to describe"
+    return [f"the brokers' figures and their balance leave out {topics}"] if count or not is_complete else []

@@ -6,7 +6,7 @@ A running reassignment is looked at as `move orders:3`; it does not exist once i
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import always
@@ -15,7 +15,6 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joine
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.gates import cancel_gates, pass_gates
 from logctl.admin.moves.held import HeldPartition, every_partition, listed
 from logctl.admin.moves.leftovers import (
     CLAIMS,
@@ -37,6 +36,7 @@ from logctl.common.errors import UsageError
 
 class CancelArguments(TypedDict):
     partitions: list[list[Any]]  # [topic, partition]
+    allowed: NotRequired[list[str]]  # the gates that only warn
 
 
 class CancelMoves(NamedTuple):
@@ -62,13 +62,12 @@ class CancelMoves(NamedTuple):
         moving = snapshot.states.get(MOVES) or {}
         chosen = [
             one
-            for one in every_partition(snapshot, moving)
+            for one in every_partition(snapshot)
             if place_text(one.place) in moving and self._means(one.place[0], one.place[1])
         ]
-        warnings = *pass_gates(list(cancel_gates(chosen, snapshot.brokers)), self.allowed), *_order_warnings(chosen)
-        warnings += foreign_throttle_warnings(snapshot)
+        warnings = *_order_warnings(chosen), *foreign_throttle_warnings(snapshot)
         changes = tuple(Change(_move(one), dict(moving[place_text(one.place)]), None) for one in chosen)
-        cancelled = Plan("", changes, (_step(chosen),) if chosen else (), warnings=warnings)
+        cancelled = Plan("", changes, (_step(chosen, self.allowed),) if chosen else (), warnings=warnings)
         title = f"cancel {counted(len(chosen), 'reassignment')}"
         plan = joined_plans(title, (cancelled, self._restoration(snapshot, chosen)), snapshot.cluster_id)
         if not plan.steps:
@@ -108,13 +107,13 @@ def _move(one: HeldPartition) -> Resource:
     return Resource("move", place_text(one.place))
 
 
-def _step(chosen: list[HeldPartition]) -> Step:
+def _step(chosen: list[HeldPartition], allowed: Collection[str]) -> Step:
     named = ", ".join(place_text(one.place) for one in chosen[:3]) + (" and others" if len(chosen) > 3 else "")
     again = arguments_of(TargetReplicas(one.place, one.target) for one in chosen)
     return Step(
         cancel.name,
         f"cancel the reassignment of {named} and keep the original replicas",
-        CancelArguments(partitions=[list(one.place) for one in chosen]),
+        CancelArguments(partitions=[list(one.place) for one in chosen], allowed=list(allowed)),
         Risk.DISRUPTIVE,
         tuple(map(_move, chosen)),
         Undo(move_replicas.name, f"move {named} again", again, Risk.DISRUPTIVE),

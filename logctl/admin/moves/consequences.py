@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
-from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, brokers_before_after, is_small_move
+from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, brokers_before_after, hidden_notes, is_small_move
 from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr, with_past_rates
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
@@ -20,7 +20,6 @@ from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.outlook import fullest_disk, of_disks, of_placement
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, WaveThrottle
 from logctl.admin.moves.reassignments import MOVES, held, targets_in
-from logctl.admin.topics.min_isr import planned_min_isr
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition, by_topic
@@ -40,7 +39,7 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
         return
     topics = tuple(by_topic(move.place for move in planned))
     snapshot = observe(session, SnapshotRequest(topics, resources=(MOVES, DISKS, MIN_ISR)))
-    facts, partitions = facts_of(snapshot), every_partition(snapshot, snapshot.states.get(MOVES) or {})
+    facts, partitions = facts_of(snapshot), every_partition(snapshot)
     present = {partition.place: partition for partition in partitions}
     changing = {change.resource for change in plan.changes}
     moves: dict[TopicPartition, ReplicaMove] = {}
@@ -55,7 +54,7 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
         )
     steps = [step.arguments for step in plan.steps if step.action == "replicas.move"]
     stated = {topic for arguments in steps for topic in arguments.get("factor_topics", ())}
-    yield from of_placement([*moves.values()], with_min_isr(snapshot, planned_min_isr(plan.changes)), stated)
+    yield from of_placement([*moves.values()], with_min_isr(snapshot, plan), stated)
     yield from blocked_writes([*moves.values()], facts.min_isr)
     waves = [[moves[place] for place in targets_in(arguments) if place in moves] for arguments in steps]
     unsized = {place for place in moves.keys() & present.keys() if place not in facts.sizes}
@@ -86,8 +85,9 @@ def of_broker_loads(plan: Plan, session: Session) -> Iterator[Consequence]:
     if not after:
         return
     period_ms = next((step.arguments["rates_ms"] for step in plan.steps if "rates_ms" in step.arguments), None)
-    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS)))
-    facts, partitions = facts_of(snapshot), every_partition(snapshot, snapshot.states.get(MOVES) or {})
+    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS), hidden=True))
+    yield from (note("hidden-topics", text) for text in hidden_notes(snapshot) if text not in plan.warnings)
+    facts, partitions = facts_of(snapshot), every_partition(snapshot)
     brokers = brokers_before_after(snapshot, partitions, after)
     if len(by_topic(after)) > 1 or len(after) > _FEW_PARTITIONS:
         yield from _broker_loads(brokers, has_sizes=bool(facts.sizes))

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.disk_room import spare_bytes
@@ -176,7 +177,9 @@ def _sizes(log_dirs: Iterable[BrokerLogDir]) -> dict[TopicPartition, int]:
     return sizes
 
 
-def with_min_isr(snapshot: Snapshot, minimums: Mapping[str, int]) -> Snapshot:
-    """Return the snapshot with the min.insync.replicas that other steps of a plan give to some topics."""
+def with_min_isr(snapshot: Snapshot, plan: Plan) -> Snapshot:
+    """Return the snapshot with the min.insync.replicas that the forecast gives the topics at the plan's end."""
+    topics = (transition.after for transition in plan.transitions if not transition.after.is_hidden)
+    minimums = {topic.name: count for topic in topics if (count := topic.number("min.insync.replicas"))}
     state = {"min_isr": {**facts_of(snapshot).min_isr, **minimums}}
     return snapshot._replace(states={**snapshot.states, MIN_ISR: state})

@@ -6,16 +6,19 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin.balance.waves import ReplicaMove, Wave, ingress_bytes_per_s
+from logctl.admin.balance.waves import ReplicaMove, Wave, ingress_bytes_per_s, stages
 from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.events import GateRefusal
+from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.listings.units import rate_text, size_text
-from logctl.admin.moves.facts import RESERVE_PERCENT
-from logctl.admin.moves.held import HeldPartition, listed
-from logctl.admin.moves.limits import ONLY_WARNED, MoveLimits
+from logctl.admin.moves.facts import RESERVE_PERCENT, MoveFacts, facts_of, room_bytes
+from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_stopped
+from logctl.admin.moves.leftovers import claims_in, running_elsewhere
+from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
-from logctl.common.errors import Declined
+from logctl.client.positions import TopicPartition
 
 
 class ClosedGate(NamedTuple):
@@ -26,15 +29,61 @@ class ClosedGate(NamedTuple):
     is_consequence: bool = False
 
 
-def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str]) -> tuple[str, ...]:
-    """The sentences, as warnings. Raises Declined for those of gates that are not allowed."""
+def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str], command: str = "") -> tuple[str, ...]:
+    """Return the sentences as warnings. Raises Declined for gates that are not allowed; the hint names `command`."""
     refusing = [one for one in closed if one.gate not in allowed]
     if refusing:
         flags = " ".join(dict.fromkeys(f"--allow {one.gate}" for one in refusing))
         ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
-        hint = "; ".join(ways if allowed == ONLY_WARNED else [*ways, f"to proceed anyway, add {flags}"])
-        raise Declined("; ".join(one.sentence for one in refusing), hint)
+        way = f"run `logctl {command} {flags}`" if command else f"repeat the original command and add {flags}"
+        raise GateRefusal("; ".join(one.sentence for one in refusing), "; ".join([*ways, f"to proceed anyway, {way}"]))
     return tuple(one.sentence for one in closed if not one.is_consequence)
+
+
+def closed_gates(
+    waves: Sequence[Mapping[TopicPartition, tuple[int, ...]]],
+    snapshot: Snapshot,
+    fixed_bytes_per_s: int | None = None,
+    *,
+    rolls_back: bool = False,
+) -> list[ClosedGate]:
+    """Return what speaks against giving the partitions these replicas. `rolls_back`: the waves take back the running
+    reassignments of their partitions. Raises Declined without a leader, and OperationFailed for a stopped broker."""
+    facts, partitions, running = facts_of(snapshot), every_partition(snapshot), snapshot.brokers
+    wanted = {place: replicas for wave in waves for place, replicas in wave.items()}
+    named = [held for held in partitions if held.place in wanted]
+    if not (changing := [held for held in named if held.is_moving or held.target != wanted[held.place]]):
+        return []
+    refuse_leaderless(changing)
+    by_place = {held.place: move_of(held, wanted[held.place], facts) for held in changing}
+    moves = list(by_place.values())
+    refuse_stopped((broker for move in moves for broker in move.adding), running)
+    moving = [held for held in changing if held.is_moving]
+    continued = {held.place for held in moving if {*held.target} == {*wanted[held.place]}}
+    superseded = [held for held in moving if not {*held.settled, *wanted[held.place]}.issuperset(held.target)]
+    return [
+        *health_gates(partitions, moves, running),
+        *_other_runs(snapshot, wanted if rolls_back else continued),
+        *cancel_gates(superseded, running),
+        *rack_gates(moves, {node: broker.rack for node, broker in running.items()}, facts.fenced_racks),
+        *min_isr_gate(moves, facts.min_isr),
+        *disk_gate(stages((move for move in moves if move.place not in continued), room_bytes(facts.log_dirs))[1]),
+        *throttle_gate([[by_place[place] for place in wave if place in by_place] for wave in waves], fixed_bytes_per_s),
+    ]
+
+
+def move_of(held: HeldPartition, replicas: tuple[int, ...], facts: MoveFacts) -> ReplicaMove:
+    size, rate, leader = facts.sizes.get(held.place, 0), facts.write_rates.get(held.place, 0), held.partition.leader
+    return ReplicaMove(held.place, held.settled, replicas, -1 if leader is None else leader, size, rate)
+
+
+def _other_runs(snapshot: Snapshot, own: Collection[TopicPartition]) -> Iterator[ClosedGate]:
+    if names := listed(sorted({*(snapshot.states.get(MOVES) or {})}.difference(map(place_text, own)))):
+        yield ClosedGate("moving", f"another reassignment is running for {names}")
+    elif elsewhere := running_elsewhere(claims_in(snapshot)):
+        yield ClosedGate("moving", elsewhere[0])
+    elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
+        yield ClosedGate("moving", f"another process is running reassignment {running[0]}")
 
 
 def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[ClosedGate]:
@@ -128,12 +177,11 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
         yield ClosedGate("disk", f"{sentence}; replicas that have just left a broker keep their space for a minute")
 
 
-def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedGate]:
-    ingress = max(map(ingress_bytes_per_s, waves), default=0)
-    if limits.bytes_per_s is not None and not limits.adapts and limits.bytes_per_s <= ingress:
+def throttle_gate(waves: Sequence[Wave], bytes_per_s: int | None) -> Iterator[ClosedGate]:
+    if bytes_per_s and bytes_per_s <= (ingress := max(map(ingress_bytes_per_s, waves), default=0)):
         yield ClosedGate(
             "slow-throttle",
-            f"the reassignment never finishes with a throttle of {rate_text(limits.bytes_per_s)}: one broker needs "
+            f"the reassignment never finishes with a throttle of {rate_text(bytes_per_s)}: one broker needs "
             f"{rate_text(ingress)} just to replicate new records of the moving partitions",
         )
 

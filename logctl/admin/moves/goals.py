@@ -12,10 +12,17 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.listings.units import count_text, rate_text, size_text
 from logctl.admin.moves.capacities import Capacities, capacities_of
 from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
-from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_unknown
-from logctl.admin.moves.reassignments import MOVES, TargetReplicas
+from logctl.admin.moves.held import (
+    HeldPartition,
+    every_partition,
+    listed,
+    refuse_leaderless,
+    refuse_missing_topics,
+    refuse_unknown,
+)
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.wording import counted
-from logctl.client.names import check_name, legal, unknown_topics
+from logctl.client.names import check_name, legal
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, is_pattern, matches, refuse_regexes, require_matches
 
@@ -86,6 +93,11 @@ class MoveGoal(NamedTuple):
         wishes = {"repair racks": self.repair_racks, f"balance {measures}": self.by, "balance leaders": self.leaders}
         title = ", ".join([*parts, *(text for text, wanted in wishes.items() if wanted)])
         return f"{title} for {topics}" if title and self.topics and not self.to_brokers else title
+
+    @property
+    def emptied(self) -> list[int]:
+        """The brokers that must be empty afterwards: none if only some topics may move."""
+        return [] if self.topics or self.pinned else [*self.drain, *self.replace]
 
     @property
     def _brokers(self) -> list[int]:
@@ -170,7 +182,7 @@ class MoveGoal(NamedTuple):
 
     def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
         """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
-        partitions, facts = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot)
+        partitions, facts = every_partition(snapshot), facts_of(snapshot)
         self._refuse_unknown(snapshot, partitions)
         if self.by in ("bytes", "rate") and partitions and not facts.sizes:
             raise OperationFailed(
@@ -240,8 +252,7 @@ class MoveGoal(NamedTuple):
             hint = f"known brokers: {', '.join(map(str, sorted(known)))}"
             raise OperationFailed(f"broker {unknown[0]} is not running and holds no replica: check the id", hint)
         named = [name for name in (*self.factors, *self.pinned, *self.topics) if not is_pattern(name)]
-        if missing := [name for name in named if name not in snapshot.topics]:
-            raise unknown_topics(missing, tuple(snapshot.topics))
+        refuse_missing_topics(named, snapshot)
         self.pattern_warnings(snapshot)
         if self.topics and not self.selected(snapshot):
             raise UsageError("--pin keeps every topic that --topic selects where it is")

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from logctl.admin import wording
 from logctl.admin.changes.snapshot import Partition, Snapshot
@@ -13,11 +13,11 @@ from logctl.admin.topics.partitions import place_text, unknown_partition
 from logctl.admin.wording import counted
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
+from logctl.client.routing import refusal
 from logctl.common.errors import Declined, OperationFailed
+from logctl.wire.errors import TOPIC_AUTHORIZATION_FAILED
 
 _NAMED_AT_MOST = 5
-Moving = Mapping[str, Mapping[str, Any]]
-"""Reassignments in progress, from `moves.observe_moves`."""
 
 
 class HeldPartition(NamedTuple):
@@ -41,9 +41,8 @@ class HeldPartition(NamedTuple):
 
 def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | None]) -> list[HeldPartition]:
     """These partitions by topic, None for all of one. Raises OperationFailed for one that does not exist."""
-    if missing := [name for name in places if name not in snapshot.topics]:
-        raise unknown_topics(missing, snapshot.names)
-    every = {one.place: one for one in every_partition(snapshot, snapshot.states.get(MOVES) or {})}
+    refuse_missing_topics(places, snapshot)
+    every = {one.place: one for one in every_partition(snapshot)}
     chosen = []
     for name, numbers in places.items():
         count = len(snapshot.topics[name].partitions)
@@ -52,6 +51,14 @@ def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | N
                 raise unknown_partition(name, number, count)
             chosen.append(every[name, number])
     return chosen
+
+
+def refuse_missing_topics(names: Iterable[str], snapshot: Snapshot) -> None:
+    """Raises AccessDenied for a hidden topic, and OperationFailed for a topic that does not exist."""
+    if missing := [name for name in names if name not in snapshot.topics]:
+        if missing[0] in snapshot.hidden.brokers:
+            raise refusal(f"topic {missing[0]}", TOPIC_AUTHORIZATION_FAILED)
+        raise unknown_topics(missing, snapshot.names or tuple(snapshot.topics))
 
 
 def refuse_unknown(node: int, snapshot: Snapshot) -> None:
@@ -68,26 +75,26 @@ def refuse_stopped(brokers: Iterable[int], running: Collection[int]) -> None:
             raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
 
 
-def held_by(node: int, snapshot: Snapshot, moving: Moving) -> list[HeldPartition]:
+def held_by(node: int, snapshot: Snapshot) -> list[HeldPartition]:
     """Every partition that the broker holds or is to hold, in order."""
-    return [one for one in every_partition(snapshot, moving) if node in one.partition.replicas]
+    return [one for one in every_partition(snapshot) if node in one.partition.replicas]
 
 
-def every_partition(snapshot: Snapshot, moving: Moving) -> list[HeldPartition]:
-    """All partitions that were looked at, in order."""
-    return list(_all(snapshot, moving))
-
-
-def _all(snapshot: Snapshot, moving: Moving) -> Iterator[HeldPartition]:
+def every_partition(snapshot: Snapshot) -> list[HeldPartition]:
+    """All partitions that were looked at, in order, with the reassignments of the snapshot's MOVES."""
+    moving, partitions = snapshot.states.get(MOVES) or {}, []
     for name, topic in sorted(snapshot.topics.items()):
         for one in topic.partitions:
-            move = moving.get(place_text((name, one.number)), {"adding": (), "removing": ()})
+            if not (move := moving and moving.get(place_text((name, one.number)))):
+                partitions.append(HeldPartition((name, one.number), one, one.replicas, one.replicas))
+                continue
             if unlisted := [broker for broker in move["adding"] if broker not in one.replicas]:
                 # A broker's metadata can be older than the controller's list of reassignments.
                 one = one._replace(replicas=(*one.replicas, *unlisted))
             settled = tuple(broker for broker in one.replicas if broker not in move["adding"])
             target = tuple(broker for broker in one.replicas if broker not in move["removing"])
-            yield HeldPartition((name, one.number), one, settled, target)
+            partitions.append(HeldPartition((name, one.number), one, settled, target))
+    return partitions
 
 
 def refuse_leaderless(held: list[HeldPartition]) -> None:

@@ -5,10 +5,12 @@ from typing import Final
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.moves.cancel import cancel, observe_move
 from logctl.admin.moves.consequences import of_broker_loads, of_cancelled_moves, of_log_dir_moves, of_moved_replicas
-from logctl.admin.moves.destinations import refuse_stopped_destinations
+from logctl.admin.moves.drain import check_drained
 from logctl.admin.moves.journalled import grid_table
 from logctl.admin.moves.log_dir_moves import move_to_log_dirs, observe_replica_dirs
 from logctl.admin.moves.reassignments import observe_replicas
+from logctl.admin.moves.step_check import check_cancellations, check_moves
+from logctl.admin.moves.undo_throttle import completed_undo
 from logctl.admin.moves.wave_run import move_replicas
 
 REPLICAS_KIND: Final = ResourceKind(
@@ -16,7 +18,9 @@ REPLICAS_KIND: Final = ResourceKind(
     actions=(move_replicas,),
     observe=observe_replicas,
     consequences=(of_moved_replicas, of_broker_loads),
-    check_steps=refuse_stopped_destinations,
+    check_new_plan=completed_undo,
+    check_steps=check_moves,
+    check_aim=check_drained,
     preview_table=grid_table,
     shown_by="partition list",
 )
@@ -27,4 +31,6 @@ REPLICA_DIR_KIND: Final = ResourceKind(
     consequences=(of_log_dir_moves,),
     shown_by="logdir describe",
 )
-MOVE_KIND: Final = ResourceKind("move", actions=(cancel,), observe=observe_move, consequences=(of_cancelled_moves,))
+MOVE_KIND: Final = ResourceKind(
+    "move", actions=(cancel,), observe=observe_move, consequences=(of_cancelled_moves,), check_steps=check_cancellations
+)

@@ -13,7 +13,7 @@ from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.moves.schedule import schedule
 from logctl.admin.topics.elections import Elect, ElectionType
 from logctl.admin.topics.partitions import place_text
-from logctl.client.positions import by_topic
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import Declined
 
 
@@ -49,10 +49,16 @@ class TransferLeader(NamedTuple):
 
 def reordered_and_elected(title: str, targets: Sequence[TargetReplicas], snapshot: Snapshot) -> Plan:
     """The election is planned for the order that the replicas will have by then."""
-    orders, topics = {target.place: target.replicas for target in targets}, dict(snapshot.topics)
+    orders = {target.place: target.replicas for target in targets}
     places = {name: tuple(numbers) for name, numbers in by_topic(orders).items()}
-    for name in places:
-        then = (one._replace(replicas=orders.get((name, one.number), one.replicas)) for one in topics[name].partitions)
-        topics[name] = topics[name]._replace(partitions=tuple(then))
-    election = Elect(ElectionType.PREFERRED, places).plan(snapshot._replace(topics=topics))
+    election = Elect(ElectionType.PREFERRED, places).plan(with_replicas(snapshot, orders))
     return joined_plans(title, (schedule(targets, snapshot, MoveLimits()).plan(title), election), snapshot.cluster_id)
+
+
+def with_replicas(snapshot: Snapshot, targets: Mapping[TopicPartition, tuple[int, ...]]) -> Snapshot:
+    """Return the snapshot in which the partitions have these replicas."""
+    topics = dict(snapshot.topics)
+    for name in by_topic(targets).keys() & topics.keys():
+        then = (one._replace(replicas=targets.get((name, one.number), one.replicas)) for one in topics[name].partitions)
+        topics[name] = topics[name]._replace(partitions=tuple(then))
+    return snapshot._replace(topics=topics)

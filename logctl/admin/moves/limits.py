@@ -9,8 +9,6 @@ from logctl.common.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.common.errors import UsageError
 
 GATES: Final = ("under-replicated", "moving", "racks", "disk", "broker-down", "min-isr", "slow-throttle")
-ONLY_WARNED: Final = tuple(sorted(set(GATES) - {"slow-throttle"}))
-"""By commands without --allow: those that only reorder replicas."""
 AUTO_START_BYTES_PER_S: Final = 10 << 20
 _FASTEST_BYTES_PER_S: Final = 1 << 62
 
@@ -24,7 +22,7 @@ class MoveLimits(NamedTuple):
     at_once: int | None = None
     per_broker: int | None = None
     adapts: bool = False
-    allowed: Collection[str] = ONLY_WARNED
+    allowed: Collection[str] = GATES
     is_default: bool = False
 
     def check(self) -> None:
@@ -61,7 +59,7 @@ def parse_rate(text: str) -> int:
 
 
 def pace_of(
-    throttle: str | None, batch: int | None, per_broker: int | None = None, allowed: Collection[str] = ONLY_WARNED
+    throttle: str | None, batch: int | None, per_broker: int | None = None, allowed: Collection[str] = GATES
 ) -> MoveLimits:
     """`throttle`: a rate, 'auto' or 'none'. Raises UsageError."""
     limits = MoveLimits(None, batch, per_broker, throttle == "auto", tuple(sorted(set(allowed))))

@@ -131,6 +131,10 @@ def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]
     if not wanted:
         return Plan("")
     warnings = pass_gates(_without_room(broker, wanted, log_dirs, facts), allowed)
+    return log_dir_plan(broker, wanted, now)._replace(warnings=warnings)
+
+
+def log_dir_plan(broker: int, wanted: Paths, now: Paths) -> Plan:
     changes = tuple(
         Change(_resource(place, broker), {"path": now[place]} if place in now else {}, {"path": path})
         for place, path in wanted.items()
@@ -148,7 +152,7 @@ def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]
         tuple(change.resource for change in changes),
         Undo(move_to_log_dirs.name, f"{what} back", back, Risk.DISRUPTIVE),
     )
-    return Plan("", changes, (step,), warnings=warnings)
+    return Plan("", changes, (step,))
 
 
 def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], facts: MoveFacts) -> list[ClosedGate]:

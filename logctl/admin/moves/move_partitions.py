@@ -39,7 +39,7 @@ class MovePartitions(NamedTuple):
 
     def wants(self) -> SnapshotRequest:
         topics = tuple(dict.fromkeys([*self.places, *(one.place[0] for one in self.listed)]))
-        return SnapshotRequest(topics, near=True, resources=resources_for(self.pace))
+        return SnapshotRequest(topics, near=True, resources=resources_for(self.pace), hidden=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         snapshot.raise_any_failure()

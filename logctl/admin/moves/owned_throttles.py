@@ -137,7 +137,7 @@ def claim_of(
         if Entity(kind, name) not in before:
             raise OperationFailed(
                 f"the replication throttles of {kind} {name} cannot be read",
-                "add --throttle none to move replicas without a throttle",
+                "a throttle needs AlterConfigs there; add --throttle none to move replicas without a throttle",
             )
         return {setting: before[Entity(kind, name)][setting] for setting in settings}
 

@@ -9,7 +9,8 @@ from logctl.admin.changes.operation import Operation, Plan, Step, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged, observe
 from logctl.admin.changes.state_check import skipped_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, is_small_move
+from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, hidden_notes, is_small_move
+from logctl.admin.moves.drain import as_drain, refuse_hidden_replicas
 from logctl.admin.moves.facts import RATES_PERIOD_MS, WRITE_RATES, facts_of, past_rates, with_past_rates
 from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
 from logctl.admin.moves.held import chosen_partitions, refuse_unknown
@@ -40,10 +41,9 @@ class Reassign(NamedTuple):
 
     def wants(self) -> SnapshotRequest:
         rates = (WRITE_RATES, past_rates(self.goal.rates_ms)) if self.goal and self.goal.has_rates else ()
-        return SnapshotRequest(None, resources=(*resources_for(self.limits), *rates))
+        return SnapshotRequest(None, resources=(*resources_for(self.limits), *rates), hidden=True)
 
     def scheduled(self, snapshot: Snapshot) -> tuple[MoveSchedule, ListedReassignmentPlan]:
-        """Closed gates are reported here, and refuse in `plan`."""
         snapshot.raise_any_failure()
         if self.goal is None:
             chosen_partitions(snapshot, by_topic(target.place for target in self.listed))
@@ -68,17 +68,20 @@ class Reassign(NamedTuple):
         return found, report
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        refuse_hidden_replicas(self.goal.emptied if self.goal else (), snapshot)  # also if nothing else has to move
         found, report = self.scheduled(snapshot)
         moves = found.plan(report["name"], elects=True)
         parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
         plan = joined_plans(report["name"], parts, snapshot.cluster_id)
         if self.goal is not None:
             lowered = self.goal.capacities(snapshot).warnings
-            plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *lowered, *plan.warnings))
+            hidden = hidden_notes(snapshot) if self.goal.by and not self.goal.topics else ()
+            plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *lowered, *hidden, *plan.warnings))
+            plan = as_drain(plan, self.goal.emptied)
         if not plan.steps:
             warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"], *found.facts.rate_notes[1:])))
             return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)
-        shown = {*plan.warnings, *assessed_risks(found)}
+        shown = {*plan.warnings, *assessed_risks(found), *hidden_notes(snapshot)}
         report["risks"] = [risk for risk in report["risks"] if risk not in shown]
         factors = self.goal.factors_of(snapshot) if self.goal else {}
         steps = tuple(_with_factor_topics(step, factors) for step in plan.steps)
@@ -107,7 +110,7 @@ class FillNode(NamedTuple):
         self.pace.check()
 
     def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(None, resources=resources_for(self.pace))
+        return SnapshotRequest(None, resources=resources_for(self.pace), hidden=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)
@@ -126,7 +129,7 @@ class FillNode(NamedTuple):
             return Plan(
                 title,
                 notes=(f"broker {self.node_id} {state} of the cluster's replicas",),
-                warnings=(*missed, *capacities.warnings, *foreign_throttle_warnings(snapshot)),
+                warnings=(*missed, *capacities.warnings, *hidden_notes(snapshot), *foreign_throttle_warnings(snapshot)),
                 cluster_id=snapshot.cluster_id,
             )
         plan = schedule(wanted, snapshot, self.pace).plan(title, elects=True)

@@ -23,6 +23,8 @@ MOVES: Final = Resource("moves", "all")
 
 
 class WaveOptions(TypedDict, total=False):
+    allowed: list[str]  # the gates that only warn
+    rolls_back: bool  # running reassignments of the partitions are taken back
     checks_room: bool
     elects: bool
     throttle: Mapping[str, Any]  # as `ThrottleClaim.for_waves`
@@ -32,6 +34,8 @@ class MoveArguments(WaveOptions):
     partitions: list[list[Any]]  # [topic, partition, brokers]
     later: NotRequired[list[int]]  # the bytes of later waves: in all, and on the busiest brokers
     request: NotRequired[str]  # see continuation.py
+    undoes: NotRequired[str]  # the id of the plan whose moves are taken back
+    drains: NotRequired[list[int]]  # the brokers that must be empty at the plan's end
     factor_topics: NotRequired[list[str]]  # the topics whose new replication factor was asked for
     rates_ms: NotRequired[int]  # the period of the rates that the plan balances, for its preview
 

@@ -17,7 +17,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.moves.broker_loads import brokers_before_after
+from logctl.admin.moves.broker_loads import brokers_before_after, hidden_notes
 from logctl.admin.moves.facts import DISKS, facts_of, racks_of
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
@@ -35,7 +35,7 @@ from logctl.client.positions import TopicPartition, by_topic
 def report_of(
     title: str, schedule: MoveSchedule, planned: BalancedReplicas | None, goal: MoveGoal
 ) -> ListedReassignmentPlan:
-    """Return the report. `planned`: where the planner has chosen the moves, for the `goal`."""
+    """Return the report, without gates. `planned`: where the planner has chosen the moves, for the `goal`."""
     moves, rate = schedule.moves, schedule.limits.bytes_per_s
     takes_s = sum(duration_s(wave, rate) for wave in schedule.waves) if rate else None
     before, after = _spreads(schedule, planned, goal)
@@ -52,9 +52,10 @@ def report_of(
         "waves": len(schedule.waves),
         "throttle_bytes_per_second": rate,
         "duration_ms": round(takes_s * 1000) if takes_s is not None and isfinite(takes_s) else None,
-        "gates": [{"gate": one.gate, "sentence": one.sentence} for one in schedule.closed],
+        "gates": [],
         "risks": [
             *assessed_risks(schedule),
+            *hidden_notes(schedule.snapshot),
             *_risks(schedule, planned),
             *_uneven_topics(before.gaps, after.gaps, planned),
         ],
@@ -158,7 +159,7 @@ def moves_of_plan(plan: Plan, session: Session, *, is_resumed: bool = False) -> 
         return None
     targets = {place: target.replicas for place, target in planned.items()}
     snapshot = observe(session, SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES, DISKS)))
-    partitions, sizes = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot).sizes
+    partitions, sizes = every_partition(snapshot), facts_of(snapshot).sizes
     copied, arrived = dict.fromkeys(targets, 0), {}
     for held in partitions:
         if held.place not in targets:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
 from typing import Final, NamedTuple
 
@@ -14,7 +14,7 @@ from logctl.admin.moves import gates
 from logctl.admin.moves.auto_throttle import lowest_rate
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.gates import ClosedGate
-from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_stopped
+from logctl.admin.moves.held import HeldPartition, every_partition, listed
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,
@@ -26,7 +26,7 @@ from logctl.admin.moves.leftovers import (
     running_elsewhere,
     unclaimed_settings,
 )
-from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.limits import GATES, MoveLimits
 from logctl.admin.moves.overlap import broker_rates, joint_limits, without_rates_of
 from logctl.admin.moves.owned_throttles import ThrottleClaim, claim_of, throttled
 from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, WaveOptions, arguments_of, held
@@ -73,35 +73,45 @@ def wave_sentence(wave: Wave) -> str:
 
 
 class MoveSchedule(NamedTuple):
-    """`partitions`: all of the snapshot. `closed`: what the gates have found."""
+    """`partitions`: all of the snapshot. `rolls_back`: the moves take back running reassignments."""
 
     snapshot: Snapshot
     facts: MoveFacts
     limits: MoveLimits
     partitions: Sequence[HeldPartition]
     waves: Sequence[Wave]
-    closed: Sequence[ClosedGate]
+    rolls_back: bool
     throttle_warnings: tuple[str, ...]
 
     @property
     def moves(self) -> Wave:
         return [move for wave in self.waves for move in wave]
 
-    def plan(self, title: str, sentence: Callable[[Wave], str] = wave_sentence, *, elects: bool = False) -> Plan:
-        """Throttles that earlier runs have left go first. Raises Declined for a gate that is closed."""
-        warnings = (*gates.pass_gates(self.closed, self.limits.allowed), *self.throttle_warnings)
+    @property
+    def closed(self) -> list[ClosedGate]:
+        """The gates that the plan of this schedule would meet."""
+        targets = [{move.place: move.after for move in wave} for wave in self.waves]
+        rate = None if self.limits.adapts else self.limits.bytes_per_s
+        return gates.closed_gates(targets, self.snapshot, rate, rolls_back=self.rolls_back)
+
+    def plan(self, title: str, *, elects: bool = False) -> Plan:
+        """Throttles that earlier runs have left go first."""
         changes = tuple(
             Change(held(move.place), {"brokers": sorted(move.before)}, {"brokers": sorted(move.after)})
             for move in sorted(self.moves)
         )
         claim, others = self.claim(), claims_in(self.snapshot)
         options = WaveOptions() if "disk" in self.limits.allowed else WaveOptions(checks_room=True)
+        if self.limits.allowed is not GATES:  # the command has the option --allow
+            options["allowed"] = list(self.limits.allowed)
+        if self.rolls_back:
+            options["rolls_back"] = True
         if elects:
             options["elects"] = True
         if claim is not None:
             options["throttle"] = claim.for_waves()
-        steps = self._steps(sentence, options)
-        plan = Plan(title, changes, tuple(steps), warnings=(*warnings, *foreign_throttle_warnings(self.snapshot)))
+        warnings = *self.throttle_warnings, *foreign_throttle_warnings(self.snapshot)
+        plan = Plan(title, changes, tuple(self._steps(options)), warnings=warnings)
         if claim is not None:
             replaces = bool(others or _rates_of_others(self.moves, self.snapshot))
             plan = throttled(plan, claim, replaces=replaces, is_implied=self.limits.is_default)
@@ -123,7 +133,7 @@ class MoveSchedule(NamedTuple):
         claim = claim_of(before, [move.place for move in self.moves], sorted(brokers), rate, RATES)
         return claim._replace(adapts=self.limits.adapts)
 
-    def _steps(self, sentence: Callable[[Wave], str], options: WaveOptions) -> Iterator[Step]:
+    def _steps(self, options: WaveOptions) -> Iterator[Step]:
         copied = [*accumulate(sum(move.copied_bytes for move in wave) for wave in self.waves)]
         busiest = [*accumulate(map(busiest_bytes, self.waves))]
         for number, wave in enumerate(self.waves):
@@ -134,14 +144,14 @@ class MoveSchedule(NamedTuple):
             names = listed(place_text(move.place) for move in wave)
             undo = Undo(move_replicas.name, f"move {names} back", back, Risk.DISRUPTIVE)
             about = tuple(held(move.place) for move in wave)
-            yield Step(move_replicas.name, sentence(wave), forth, Risk.DISRUPTIVE, about, undo)
+            yield Step(move_replicas.name, wave_sentence(wave), forth, Risk.DISRUPTIVE, about, undo)
 
 
 def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: MoveLimits) -> MoveSchedule:
-    """Partitions that are where they shall be are left out; those on their way there are waited for. Raises Declined,
-    OperationFailed, StalePlan."""
+    """Partitions that are where they shall be are left out; those on their way there are waited for. Raises NotOffered
+    and StalePlan."""
     facts, moving = facts_of(snapshot), snapshot.states.get(MOVES) or {}
-    partitions = every_partition(snapshot, moving)
+    partitions = every_partition(snapshot)
     awaited = moving.keys() & (snapshot.states.get(_TAKEN_OVER) or {}).keys()
     wanted = {
         one.place: TargetReplicas(one.place, one.target)
@@ -151,8 +161,7 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     wanted |= {target.place: target for target in targets}
     named = [one for one in partitions if one.place in wanted]
     changing = [one for one in named if one.is_moving or one.target != wanted[one.place].replicas]
-    refuse_leaderless(changing)
-    moves = [_move(one, wanted[one.place], snapshot, facts) for one in changing]
+    moves = [_move(one, wanted[one.place], facts) for one in changing]
     if moves and facts.move_obstacle:
         raise NotOffered(f"cannot move replicas: {facts.move_obstacle}", VENDOR_HINT)
     denied = _unthrottled_warnings(moves, snapshot, facts, limits)
@@ -166,20 +175,8 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     if "disk" in limits.allowed or without_room:
         staged = stages(moves, {})[0]
     found = [wave for stage in staged for wave in waves(stage, limits.per_broker, limits.at_once)]
-    # A running reassignment is this one's own if it is continued, or rolled back.
-    own = [
-        one.place for one in named if set(one.target) in ({*wanted[one.place].replicas}, {*wanted[one.place].origin})
-    ]
-    closed = [
-        *gates.health_gates(partitions, moves, snapshot.brokers),
-        *_other_runs(snapshot, moving.keys() - {place_text(place) for place in own}),
-        *gates.cancel_gates([one for one in changing if _is_superseded(one, wanted[one.place])], snapshot.brokers),
-        *gates.rack_gates(moves, {one.node_id: one.rack for one in snapshot.brokers.values()}, facts.fenced_racks),
-        *gates.min_isr_gate(moves, facts.min_isr),
-        *gates.disk_gate(without_room),
-        *gates.throttle_gate(found, limits),
-    ]
-    return MoveSchedule(snapshot, facts, limits, partitions, found, closed if moves else [], warnings)
+    rolls_back = any(one.is_moving and {*one.target} == {*wanted[one.place].origin} for one in named)
+    return MoveSchedule(snapshot, facts, limits, partitions, found, rolls_back, warnings)
 
 
 def _beside_other_moves(
@@ -222,29 +219,11 @@ def _unthrottled_warnings(moves: Wave, snapshot: Snapshot, facts: MoveFacts, lim
     return denied_throttle_warnings(moves, snapshot) if limits.is_default else ()
 
 
-def _is_superseded(one: HeldPartition, target: TargetReplicas) -> bool:
-    """Its running reassignment has to be cancelled."""
-    return not {*one.settled, *target.replicas}.issuperset(one.target)
-
-
-def _other_runs(snapshot: Snapshot, other_partitions: Iterable[str]) -> Iterator[ClosedGate]:
-    if names := listed(sorted(other_partitions)):
-        yield ClosedGate("moving", f"another reassignment is running for {names}")
-    elif elsewhere := running_elsewhere(claims_in(snapshot)):
-        yield ClosedGate("moving", elsewhere[0])
-    elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
-        yield ClosedGate("moving", f"another process is running reassignment {running[0]}")
-
-
-def _move(one: HeldPartition, target: TargetReplicas, snapshot: Snapshot, facts: MoveFacts) -> ReplicaMove:
+def _move(one: HeldPartition, target: TargetReplicas, facts: MoveFacts) -> ReplicaMove:
     if target.origin and set(one.target) not in (set(target.origin), set(target.replicas)):
         was, now = (",".join(map(str, replicas)) for replicas in (target.origin, one.target))
         raise StalePlan(
             f"partition {place_text(one.place)} was expected to have the replica list {was}, but has {now}",
             "plan the reassignment again",
         )
-    assert one.partition.leader is not None
-    size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
-    move = ReplicaMove(one.place, one.settled, target.replicas, one.partition.leader, size, rate)
-    refuse_stopped(move.adding, snapshot.brokers)
-    return move
+    return gates.move_of(one, target.replicas, facts)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logctl.admin.changes.automatic_rates import is_automatic
-from logctl.admin.changes.operation import Operation, Plan, joined_plans
+from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.team.cluster_plans import cluster_plans
 from logctl.admin.configs.changes import ChangeSettings
@@ -53,20 +53,8 @@ class RemoveThrottles(NamedTuple):
         for entity, values in throttle_settings(session.cluster, metadata.brokers, topics, session.deadline).items():
             if present := [name for name, text in values.items() if text is not None]:
                 changes.append(ChangeSettings(entity, dict.fromkeys(present)))
-        return CombinedOperation(_TITLE, tuple(changes)) if changes else NothingThrottled()
-
-
-class NothingThrottled(NamedTuple):
-    """The operation of a cluster without throttles."""
-
-    def check(self) -> None:
-        """There is nothing to be wrong."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest()
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        return Plan(_TITLE, notes=("no replication throttle is set",), cluster_id=snapshot.cluster_id)
+        nothing = ReadyPlan(Plan(_TITLE, notes=("no replication throttle is set",)))
+        return CombinedOperation(_TITLE, tuple(changes)) if changes else nothing
 
 
 class RemoveLeftovers(NamedTuple):

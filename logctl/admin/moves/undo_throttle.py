@@ -5,49 +5,45 @@ from __future__ import annotations
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, unclaimed_settings
 from logctl.admin.moves.limits import pace_of
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, throttled
-from logctl.admin.moves.reassignments import TargetReplicas, targets_in
-from logctl.admin.moves.schedule import resources_for, schedule
+from logctl.admin.moves.schedule import resources_for, schedule, with_wave_arguments
 from logctl.admin.moves.throttles import ThrottleSettings
 from logctl.client.admin.configs import Entity
 
 
-def with_present_lists(undo: Plan, session: Session) -> Plan:
-    """Return the undo that leaves the topics' lists of throttled replicas as they are now. The journal has the lists
-    from before the move, which lack the replicas that an operator has added since."""
-    if all(step.action != SET_THROTTLES for step in undo.steps):
-        return undo
+def completed_undo(plan: Plan, session: Session) -> Plan:
+    """Return an undo with its throttle, and without the gates that the undone plan allowed; any other plan as it is."""
+    if not plan.undoes:
+        return plan
+    plan = plan._replace(steps=with_wave_arguments(plan.steps, undoes=plan.undoes, allowed=[]))
+    if all(step.action != SET_THROTTLES for step in plan.steps):
+        return with_default_throttle(plan, session)
     settings = unclaimed_settings(observe(session, SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))))
-    return undo._replace(steps=tuple(_with_lists(step, settings) for step in undo.steps))
+    return plan._replace(steps=tuple(_with_lists(step, settings) for step in plan.steps))
 
 
 def _with_lists(step: Step, settings: ThrottleSettings) -> Step:
+    """Return the step with the present lists of throttled replicas, which an operator may have changed since."""
     if "claim" not in step.arguments:
         return step
     claim = step.arguments["claim"]
     lists = {topic: settings.get(Entity("topic", topic), before) for topic, before in claim["lists"].items()}
-    renewed = {"claim": {**claim, "lists": lists}}
-    redo = step.undo._replace(arguments={**step.undo.arguments, **renewed}) if step.undo else None
-    return step._replace(arguments={**step.arguments, **renewed}, undo=redo)
+    return step._replace(arguments={**step.arguments, "claim": {**claim, "lists": lists}})
 
 
 def with_default_throttle(undo: Plan, session: Session) -> Plan:
     """Return the undo with the default throttle if it only adds replicas, and no other plan holds the throttles."""
-    if not _only_adds_replicas(undo) or any(step.action == SET_THROTTLES for step in undo.steps):
+    if not _only_adds_replicas(undo):
         return undo
     limits = pace_of("auto", None)._replace(is_default=True)
     snapshot = observe(session, SnapshotRequest(None, resources=resources_for(limits)))
-    moves = [step for step in undo.steps if step.action == "replicas.move"]
-    targets = [TargetReplicas(*target) for step in moves for target in targets_in(step.arguments).items()]
-    scheduled = schedule(targets, snapshot, limits)
+    scheduled = schedule((target._replace(origin=()) for target in targets_of_plan(undo)), snapshot, limits)
     if claims_in(snapshot) or (claim := scheduled.claim()) is None:
         return undo._replace(warnings=(*undo.warnings, *scheduled.throttle_warnings))
-    steps = tuple(
-        step._replace(arguments={**step.arguments, "throttle": claim.for_waves()}) if step in moves else step
-        for step in undo.steps
-    )
+    steps = with_wave_arguments(undo.steps, throttle=claim.for_waves())
     wants = undo.wants._replace(resources=(*undo.wants.resources, claim.resource))
     return throttled(undo._replace(steps=steps, wants=wants), claim, replaces=False, is_implied=True)
 

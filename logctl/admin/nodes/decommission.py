@@ -24,17 +24,17 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
-from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.action import action
-from logctl.admin.changes.hidden_topics import hidden_text
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, joined_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
-from logctl.admin.moves.held import held_by, summary
+from logctl.admin.moves.drain import ALL_REPLICAS, as_drain, refuse_hidden_replicas, replicas_on
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.held import held_by
 from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.moves.schedule import resources_for, schedule
+from logctl.admin.moves.schedule import resources_for
 from logctl.admin.nodes.voters import (
     KRAFT_VERSION,
     QUORUM,
@@ -46,8 +46,6 @@ from logctl.admin.nodes.voters import (
     tolerance,
     voter,
 )
-from logctl.admin.topics.hidden import hidden_topics
-from logctl.admin.wording import counted
 from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
@@ -94,8 +92,8 @@ class Decommission(NamedTuple):
         mine = (_directory(self.here.log_dir),) if self.here else ()
         asks = (QUORUM, voter(self.node_id), KRAFT_VERSION)
         moves = resources_for(self.pace) if self.drain else (MOVES,)
-        broker = _broker(self.node_id), hidden_topics(self.node_id)
-        return SnapshotRequest(None, resources=(*moves, *broker, *(() if self.only_drain else asks), *mine))
+        resources = *moves, _broker(self.node_id), *(() if self.only_drain else asks), *mine
+        return ALL_REPLICAS._replace(resources=resources)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():
@@ -104,22 +102,18 @@ class Decommission(NamedTuple):
         title = f"drain node {self.node_id}" if self.only_drain else f"decommission node {self.node_id}"
         if not (self.is_listed or self.if_exists):
             self._refuse_strangers(snapshot)
-        _refuse_hidden_topics(self.node_id, snapshot)
+        refuse_hidden_replicas([self.node_id], snapshot)
         parts = [self._drained(snapshot)]
         if not (self.only_drain or snapshot.uses_zookeeper):
             parts += [self._voteless(snapshot), *self._gone(snapshot)]
-        changes = tuple(change for part in parts for change in part.changes)
-        steps = tuple(step for part in parts for step in part.steps)
-        warnings = (*parts[0].warnings, *(() if self.only_drain else self._warnings(snapshot)))
-        if not steps:
-            notes = () if self.is_listed else (self._nothing(snapshot),)
-            return Plan(title, notes=notes, warnings=parts[0].warnings, cluster_id=snapshot.cluster_id)
-        resources = tuple(change.resource for change in changes)
-        wants = SnapshotRequest(resources=resources)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, wants, parts[0].summary)
+        plan = as_drain(joined_plans(title, parts, snapshot.cluster_id), [self.node_id])
+        if not plan.steps:
+            return plan._replace(notes=() if self.is_listed else (self._nothing(snapshot),))
+        warnings = (*plan.warnings, *(() if self.only_drain else self._warnings(snapshot)))
+        return plan._replace(warnings=warnings, summary=parts[0].summary)
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
-        if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot, {}):
+        if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot):
             return
         if snapshot.uses_zookeeper and not self.only_drain:
             return  # a broker that was drained and stopped leaves no trace
@@ -141,42 +135,20 @@ class Decommission(NamedTuple):
 
     # -- the parts -----------------------------------------------------------------------------------------------------
 
-    def _drained(self, snapshot: Snapshot) -> _Part:
-        moving = snapshot.states.get(MOVES) or {}
-        mine = held_by(self.node_id, snapshot, moving)
+    def _drained(self, snapshot: Snapshot) -> Plan:
+        mine = replicas_on(self.node_id, snapshot)
         if mine and not self.drain:
             raise Declined(
-                f"node {self.node_id} holds {summary(mine)}",
+                f"node {self.node_id} holds {mine}",
                 "add --drain to move the replicas to the remaining brokers first",
             )
-        goal = MoveGoal(drain=(self.node_id,))
-        targets, planned = goal.targets(snapshot) if mine else ([], None)
-        found = schedule(targets, snapshot, self.pace)
-        elects = any(move.before[0] != move.after[0] and move.leader != self.node_id for move in found.moves)
-        plan = found.plan("", self._sentence, elects=elects)
-        uneven = unevenness_warnings(planned.made_uneven) if planned else ()
-        return _Part(
-            plan.changes, plan.steps, (*plan.warnings, *uneven), goal.capacities(snapshot).sentences if mine else ()
-        )
+        goal = MoveGoal(drain=(self.node_id,)) if mine else None  # without a goal, only leftover throttles are removed
+        return Reassign(goal, self.pace).plan(snapshot._replace(failures={}))
 
-    def _sentence(self, wave: Wave) -> str:
-        leaving = [move for move in wave if self.node_id in move.before]
-        further = (
-            f"{counted(len(wave) - len(leaving), 'partition')} that node {self.node_id} does not hold, "
-            "to keep topics evenly spread"
-        )
-        if not leaving:
-            return f"reassign {further}"
-        others = sorted({broker for move in leaving for broker in move.after})
-        topics = {move.place[0] for move in leaving}
-        what = f"{counted(len(leaving), 'replica')} of {counted(len(topics), 'topic')}"
-        moved = f"move {what} from node {self.node_id} to other brokers ({', '.join(map(str, others))})"
-        return moved if len(leaving) == len(wave) else f"{moved}, and reassign {further}"
-
-    def _voteless(self, snapshot: Snapshot) -> _Part:
+    def _voteless(self, snapshot: Snapshot) -> Plan:
         known = self._vote(snapshot)
         if known is None:
-            return _Part()
+            return Plan("")
         refuse_fixed_voters(snapshot)
         quorum = snapshot.states[QUORUM] or {}
         refuse_minority(quorum, self.node_id)
@@ -184,9 +156,9 @@ class Decommission(NamedTuple):
         heir = successor(quorum, self.node_id, snapshot.brokers)
         if heir is not None:
             steps.insert(0, addition(heir["node_id"], heir["directory_id"], heir["listeners"]))
-        return _Part(tuple(change for change, _ in steps), tuple(step for _, step in steps))
+        return Plan("", tuple(change for change, _ in steps), tuple(step for _, step in steps))
 
-    def _gone(self, snapshot: Snapshot) -> tuple[_Part, ...]:
+    def _gone(self, snapshot: Snapshot) -> tuple[Plan, ...]:
         """Stop and unregister the node and set its directory aside, as far as that is possible from this machine."""
         broker, own = self._broker(snapshot), self._own(snapshot)
         parts = []
@@ -194,17 +166,17 @@ class Decommission(NamedTuple):
             stop = Step(
                 stop_node.name, f"stop node {self.node_id}", self._arguments(), Risk.DISRUPTIVE, (self._directory,)
             )
-            parts.append(_Part((), (stop,)))
+            parts.append(Plan("", (), (stop,)))
         if broker is not None and not self._elsewhere(snapshot):
             sentence = f"unregister broker {self.node_id}"
             arguments: BrokerArguments = {"node_id": self.node_id}
             step = Step(forget_broker.name, sentence, arguments, Risk.DISRUPTIVE, (_broker(self.node_id),))
             before = {"host": broker["host"], "port": broker["port"]}
-            parts.append(_Part((Change(_broker(self.node_id), before, None),), (step,)))
+            parts.append(Plan("", (Change(_broker(self.node_id), before, None),), (step,)))
         if self.here is not None and own is not None:
             sentence = f"rename log directory {self.here.log_dir} to take it out of use, keeping its files"
             step = Step(set_aside.name, sentence, self._arguments(), Risk.SAFE, (self._directory,))
-            parts.append(_Part((Change(self._directory, {"in_use": True}, {"in_use": False}),), (step,)))
+            parts.append(Plan("", (Change(self._directory, {"in_use": True}, {"in_use": False}),), (step,)))
         return tuple(parts)
 
     @property
@@ -233,7 +205,7 @@ class Decommission(NamedTuple):
             place = local_nodes.data_flag(Path(self.here.folder)) if self.here else ""
             more = f"run `logctl node join --voter{place}` to add a voter"
             found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
-        if self._broker(snapshot) is None and held_by(self.node_id, snapshot, {}):
+        if self._broker(snapshot) is None and held_by(self.node_id, snapshot):
             reason = "the cluster does not list the broker (Apache Kafka before 4.0 does not list stopped brokers)"
             found = (*found, f"broker {self.node_id} will not be unregistered: {reason}")
         if self._elsewhere(snapshot):
@@ -263,13 +235,6 @@ class Decommission(NamedTuple):
             f"stop the node on its host, then run `logctl node decommission {self.node_id}` to unregister it"
             + ("" if self.here else "; if the node is on this machine, give the --data folder it was started with"),
         )
-
-
-class _Part(NamedTuple):
-    changes: tuple[Change, ...] = ()
-    steps: tuple[Step, ...] = ()
-    warnings: tuple[str, ...] = ()
-    summary: tuple[str, ...] = ()
 
 
 def _broker(node_id: int) -> Resource:
@@ -379,20 +344,9 @@ def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
         )
 
 
-def _refuse_hidden_topics(node_id: int, snapshot: Snapshot) -> None:
-    if hidden := snapshot.states.get(hidden_topics(node_id)):
-        raise Declined(
-            f"node {node_id} holds replicas of {hidden_text(hidden['count'])}, and these replicas cannot be moved",
-            "run the command as a user with Describe on all topics",
-        )
-
-
 def refuse_while_it_holds(session: Session, node_id: int) -> None:
-    now = observe(session, SnapshotRequest(None, resources=(hidden_topics(node_id),)))
-    _refuse_hidden_topics(node_id, now)
-    mine = held_by(node_id, now, {})
-    if mine:
+    if mine := replicas_on(node_id, observe(session, ALL_REPLICAS)):
         raise Declined(
-            f"node {node_id} was assigned new replicas during the decommission: {summary(mine)}",
+            f"node {node_id} was assigned new replicas during the decommission: {mine}",
             f"run `logctl node decommission {node_id} --drain` to move all of the node's replicas to other brokers",
         )

@@ -31,7 +31,7 @@ class DemoteNode(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)
         title = f"move partition leadership away from broker {self.node_id}"
-        mine = [one for one in every_partition(snapshot, snapshot.states.get(MOVES) or {}) if self._is_first(one)]
+        mine = [one for one in every_partition(snapshot) if self._is_first(one)]
         stuck = [one for one in mine if not self._others(one.partition)]
         kept = (
             f"broker {self.node_id} stays the leader of {counted(len(stuck), 'partition')}, "

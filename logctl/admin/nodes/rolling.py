@@ -18,14 +18,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Generator, Mapping
-from types import MappingProxyType
 from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
 from logctl.admin.changes.events import Event, Progressed
-from logctl.admin.changes.hidden_topics import hidden_text
-from logctl.admin.changes.snapshot import Topic, topic_from
+from logctl.admin.changes.hidden_topics import hidden_text, read_hidden_topics
+from logctl.admin.changes.snapshot import HiddenTopics, Topic, topic_from
 from logctl.admin.nodes.cluster_view import look
-from logctl.admin.topics.hidden import hidden_topic_counts
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.cluster import broker_metadata, probe_brokers
@@ -120,8 +118,8 @@ def _partitions_text(found: Counter[str]) -> str:
     return f"{counted(found.total(), 'partition')} of {noun} {listed(sorted(found), 5)}"
 
 
-def _unchecked(hidden_count: int | None) -> list[str]:
-    return [f"{hidden_text(hidden_count)} may be unavailable"] if hidden_count else []
+def _unchecked(hidden: list[str]) -> list[str]:
+    return [f"{hidden_text(len(hidden))} may be unavailable"] if hidden else []
 
 
 def majority_lost(node_id: int, voters: Collection[int], caught_up: Collection[int]) -> list[str]:
@@ -153,8 +151,7 @@ def quorum_of(cluster: Cluster, deadline: Deadline) -> Quorum | None:
 
 class RollingFacts(NamedTuple):
     """What a plan needs besides the partitions. `minimum`: min.insync.replicas by topic. `members`: the running
-    brokers, the brokers with replicas, and the voters. `hidden`: by broker, the number of topics that the user may not
-    describe."""
+    brokers, the brokers with replicas, and the voters."""
 
     controller: int
     minimum: Mapping[str, int]
@@ -162,7 +159,7 @@ class RollingFacts(NamedTuple):
     lagging_voters: frozenset[int] = frozenset()
     members: frozenset[int] = frozenset()
     observers: frozenset[int] = frozenset()
-    hidden: Mapping[int, int] = MappingProxyType({})
+    hidden: HiddenTopics = HiddenTopics()
 
     def turn(self, node_id: int, is_running: bool) -> tuple[bool, bool]:
         """A sort key: nodes that are down come first, and the active controller last."""
@@ -175,7 +172,7 @@ class RollingFacts(NamedTuple):
         caught_up = (self.voters - self.lagging_voters) | down
         effects = {
             node_id: blocked_by(node_id, expected, self.minimum)
-            + _unchecked(self.hidden.get(node_id))
+            + _unchecked(self.hidden.on(node_id))
             + majority_lost(node_id, self.voters, caught_up)
             for node_id in running
             if node_id not in down
@@ -206,7 +203,7 @@ def rolling_facts(cluster: Cluster, deadline: Deadline) -> RollingFacts:
     view = look(cluster, deadline, ("topics",))
     holders = {node for topic in view.topics.values() for partition in topic.partitions for node in partition.replicas}
     minimum, members = min_isr_for_checks(cluster, view.topics, deadline), frozenset({*view.brokers, *holders})
-    hidden, quorum = hidden_topic_counts(cluster, view.brokers, deadline), quorum_of(cluster, deadline)
+    hidden, quorum = read_hidden_topics(cluster, view.topics, deadline), quorum_of(cluster, deadline)
     if quorum is None or quorum.leader_id is None:
         return RollingFacts(view.controller_id, minimum, members=members, hidden=hidden)
     voters = frozenset(voter.node_id for voter in quorum.voters)
@@ -238,7 +235,7 @@ def _effects_now(cluster: Cluster, node_id: int, watch: QuorumWatch, deadline: D
     others = [broker for broker in view.brokers if broker != node_id]
     silent = probe_brokers(cluster, others, deadline.at_most(_REQUEST_S)).missing if others else {}
     effects = blocked_by(node_id, view.topics, min_isr_for_checks(cluster, view.topics, deadline), silent)
-    effects += _unchecked(hidden_topic_counts(cluster, [node_id], deadline).get(node_id))
+    effects += _unchecked(read_hidden_topics(cluster, view.topics, deadline).on(node_id))
     if (quorum := quorum_of(cluster, deadline)) is not None:
         effects += majority_lost(node_id, {voter.node_id for voter in quorum.voters}, watch.caught_up(quorum))
     return effects

@@ -57,7 +57,7 @@ def with_loss(
         loss = f"{lacks}. The cluster did not answer, so the node's replicas are unknown: "
         loss += "if the node is formatted, any partition without another in-sync replica loses its records"
         return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
-    held = held_by(int(host.node_id or 0), cluster, {})
+    held = held_by(int(host.node_id or 0), cluster)
     only = [item for item in held if not {*item.partition.isr, *(item.partition.elr or ())}.difference(emptied)]
     if only:
         names = listed([place_text(item.place) for item in only], _NAMED_PARTITIONS)

@@ -6,18 +6,15 @@ only needs a confirmation. So does the removal from a cluster that does not answ
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.hidden_topics import hidden_text
 from logctl.admin.changes.operation import Plan, Risk
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe_topics
+from logctl.admin.changes.snapshot import Snapshot, observe_topics
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.held import held_by, summary
+from logctl.admin.moves.drain import ALL_REPLICAS, replicas_on
 from logctl.admin.nodes.voters import ALIVE_MS
 from logctl.admin.remote.joining import has_listening_server
-from logctl.admin.topics.hidden import hidden_topic_counts
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -28,11 +25,10 @@ _ANSWER_S: Final = 10.0
 
 
 class _Members(NamedTuple):
-    """`quorum` is the failure if the voters could not be read. `hidden`: the number of hidden topics, by broker."""
+    """`quorum` is the failure if the voters could not be read."""
 
     snapshot: Snapshot
     quorum: Quorum | LogctlError
-    hidden: Mapping[int, int]
 
     @property
     def running(self) -> set[int]:
@@ -43,8 +39,7 @@ class _Members(NamedTuple):
     def refuse_needed(self, host: RemoteHost, *, keeps_vote: bool = True) -> None:
         """Raises Declined if the node has replicas or a vote."""
         node_id = int(host.node_id or 0)
-        holds = [summary(held)] if (held := held_by(node_id, self.snapshot, {})) else []
-        holds += [f"replicas of {hidden_text(self.hidden[node_id])}"] if node_id in self.hidden else []
+        holds = [replicas] if (replicas := replicas_on(node_id, self.snapshot)) else []
         if keeps_vote and isinstance(self.quorum, Quorum) and node_id in {item.node_id for item in self.quorum.voters}:
             holds.insert(0, "a vote in the quorum")
         refused = f"node {node_id} on {host.name} cannot be removed"
@@ -61,21 +56,20 @@ class _Members(NamedTuple):
             raise Declined(f"{refused}: the list of quorum voters cannot be read: {self.quorum.message}", hint)
 
 
-def _members(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> _Members | None:
+def _members(cluster: Cluster, deadline: Deadline) -> _Members | None:
     """None if the cluster does not answer. Raises AccessDenied."""
     if not has_listening_server(cluster):
         return None
     try:
-        snapshot = observe_topics(cluster, SnapshotRequest(None), deadline.at_most(_ANSWER_S))
+        snapshot = observe_topics(cluster, ALL_REPLICAS, deadline.at_most(_ANSWER_S))
     except (Unreachable, DeadlineExceeded):
         return None
     finally:
         deadline.renew()
-    hidden = hidden_topic_counts(cluster, brokers, deadline)
     try:
-        return _Members(snapshot, describe_quorum(cluster, deadline.at_most(_ANSWER_S)), hidden)
+        return _Members(snapshot, describe_quorum(cluster, deadline.at_most(_ANSWER_S)))
     except LogctlError as error:
-        return _Members(snapshot, error, hidden)
+        return _Members(snapshot, error)
     finally:
         deadline.renew()
 
@@ -87,7 +81,7 @@ def checked_removal(plan: Plan, session: Session) -> Plan:
     known = inventory(session.context)[1]
     names = select(known, [step.arguments["node"] for step in plan.steps if step.action == UNINSTALL])
     ids = {int(known[name].node_id or 0) for name in names}
-    members = _members(session.cluster, ids, session.deadline)
+    members = _members(session.cluster, session.deadline)
     if members is not None and plan.cluster_id not in (None, members.snapshot.cluster_id):
         members = None
     is_shrinking = members is not None and bool(members.running - ids)
@@ -114,5 +108,5 @@ def checked_removal(plan: Plan, session: Session) -> Plan:
 
 def refuse_needed_node(cluster: Cluster, host: RemoteHost, deadline: Deadline) -> None:
     """Directly before the removal: the node may have got replicas since the preview. Raises Declined."""
-    if members := _members(cluster, [int(host.node_id or 0)], deadline):
+    if members := _members(cluster, deadline):
         members.refuse_needed(host)

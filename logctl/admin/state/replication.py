@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import Plan, Risk, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.facts import facts_of, with_min_isr
+from logctl.admin.moves.facts import facts_of
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of, unfinished_reassignments
 from logctl.admin.moves.leftovers import open_claims, restoration, running_elsewhere
@@ -44,9 +44,8 @@ class FactorChanges(NamedTuple):
         """Return the plans with the move, which takes long and so comes as late as possible.
 
         Two changes of a moved topic follow the move: a higher min.insync.replicas would block writes until then, and
-        new partitions get as many replicas as the existing partitions. Raises Declined if a safety check fails."""
-        minimums = {name: count for plan in plans for name, count in planned_min_isr(plan.changes).items()}
-        move = Reassign(MoveGoal(factors=self.factors), self.limits).plan(with_min_isr(self.snapshot, minimums))
+        new partitions get as many replicas as the existing partitions."""
+        move = Reassign(MoveGoal(factors=self.factors), self.limits).plan(self.snapshot)
         earlier = [plan for plan in plans if not self._follows_move(plan)]
         return [*earlier, move, *map(_stopped_by_failures, filter(self._follows_move, plans))]
 

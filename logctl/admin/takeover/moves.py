@@ -9,8 +9,8 @@ from logctl.admin.changes.team.review import StepOperation, reviews
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.cancel import CancelArguments, CancelMoves
 from logctl.admin.moves.held import every_partition
-from logctl.admin.moves.limits import GATES
-from logctl.admin.moves.log_dir_moves import LogDirArguments, move_to_log_dirs
+from logctl.admin.moves.leader_transfer import with_replicas
+from logctl.admin.moves.log_dir_moves import LogDirArguments, log_dir_plan
 from logctl.admin.moves.owned_throttles import ClaimArguments, SetThrottlesArguments, ThrottleClaim, throttled
 from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, arguments_of, held, targets_in
 from logctl.admin.moves.schedule import wave_sentence
@@ -21,19 +21,7 @@ from logctl.client.positions import by_topic
 from logctl.common.amounts import is_small_rate
 
 
-def _after_wave(snapshot: Snapshot, arguments: MoveArguments) -> Snapshot:
-    """Return the snapshot in which the wave's partitions have their new replicas."""
-    targets, topics = targets_in(arguments), dict(snapshot.topics)
-    for name in by_topic(targets).keys() & topics.keys():
-        partitions = (
-            partition._replace(replicas=targets.get((name, partition.number), partition.replicas))
-            for partition in topics[name].partitions
-        )
-        topics[name] = topics[name]._replace(partitions=tuple(partitions))
-    return snapshot._replace(topics=topics)
-
-
-@reviews("replicas.move", leaves=_after_wave)
+@reviews("replicas.move", leaves=lambda snapshot, arguments: with_replicas(snapshot, targets_in(arguments)))
 def wave(arguments: MoveArguments) -> Operation:
     """Move the partitions that still exist. The undo returns to where they are now, or are moving to."""
     targets = targets_in(arguments)
@@ -45,7 +33,7 @@ def wave(arguments: MoveArguments) -> Operation:
         snapshot.raise_any_failure()
         named = snapshot._replace(topics={name: snapshot.topics[name] for name in topics if name in snapshot.topics})
         moves, origins = [], []
-        for partition in every_partition(named, snapshot.states.get(MOVES) or {}):
+        for partition in every_partition(named):
             if target := targets.get(partition.place):
                 moves.append(ReplicaMove(partition.place, partition.settled, target, -1))
                 origin = partition.settled if partition.target == target else partition.target
@@ -55,7 +43,7 @@ def wave(arguments: MoveArguments) -> Operation:
             for move in moves
         )
         forth = {**arguments, **arguments_of(TargetReplicas(move.place, move.after) for move in moves)}
-        back = {**arguments, **arguments_of(origins)}
+        back = {**arguments, **arguments_of(origins), "drains": []}
         names, pace = listed(place_text(move.place) for move in moves), _pace_text(arguments)
         undo = Undo(move_replicas.name, f"move {names} back{pace}", back, Risk.DISRUPTIVE)
         step = Step(move_replicas.name, wave_sentence(moves) + pace, forth, Risk.DISRUPTIVE, undo=undo)
@@ -74,7 +62,7 @@ def _pace_text(arguments: MoveArguments) -> str:
 @reviews("move.cancel")
 def cancellation(arguments: CancelArguments) -> Operation:
     places = by_topic((topic, number) for topic, number in arguments["partitions"])
-    return CancelMoves(places, GATES, keeps_throttles=True)
+    return CancelMoves(places, keeps_throttles=True)
 
 
 @reviews("replica-dir.move")
@@ -82,19 +70,12 @@ def log_dir_move(arguments: LogDirArguments) -> Operation:
     broker = arguments["broker"]
     rows = {Resource("replica-dir", f"{row[0]}:{row[1]}@{broker}"): row for row in arguments["replicas"]}
 
-    def moving(paths: dict[Resource, str]) -> Undo:
-        moves = ", ".join(f"{resource.name.partition('@')[0]} to {path}" for resource, path in paths.items())
-        wanted = LogDirArguments(broker=broker, replicas=[[*rows[replica][:2], paths[replica]] for replica in paths])
-        return Undo(move_to_log_dirs.name, f"on broker {broker}, move {moves}", wanted, Risk.DISRUPTIVE)
-
     def plan(snapshot: Snapshot) -> Plan:
-        now = {replica: state["path"] for replica in rows if (state := snapshot.states.get(replica))}
-        paths = {replica: rows[replica][2] for replica in now}
-        changes = tuple(
-            Change(replica, {"path": path} if path else {}, {"path": paths[replica]}) for replica, path in now.items()
-        )
-        step = Step(*moving(paths), undo=moving({replica: now[replica] or paths[replica] for replica in now}))
-        return _plan_of(f"move replicas between the log directories of broker {broker}", changes, step)
+        states = [(row, state) for replica, row in rows.items() if (state := snapshot.states.get(replica))]
+        wanted = {(topic, number): path for (topic, number, path), _ in states}
+        now = {(topic, number): state["path"] for (topic, number, _), state in states if state["path"]}
+        title = f"move replicas between the log directories of broker {broker}"
+        return joined_plans(title, [log_dir_plan(broker, wanted, now)] if wanted else [], None)
 
     return StepOperation(SnapshotRequest(resources=tuple(rows)), plan)
 

@@ -74,9 +74,9 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
     refused = logctl_in(folder, "node", "decommission", "4", *place, "-y", code=5)
     assert "node 4 holds 2 replicas of 1 topic: orders (2)" in refused.err
     preview = logctl_in(folder, "node", "decommission", "4", "--drain", *place, "--dry-run")
-    assert preview.out.split("\n\n")[2].splitlines() == [
+    assert preview.out.split("\n\n")[2].splitlines()[2:] == [  # after the spread of the topics
         "throttle replica moves to 10.0 MiB/s at first on brokers 1, 2, 3, 4",
-        "move 2 replicas of 1 topic from node 4 to other brokers (1, 2, 3) [disruptive]",
+        "move orders:0, orders:1 to brokers 1, 2, 3 [disruptive]",
         "restore the previous replication throttles",
         "stop node 4 [disruptive, cannot be undone]",
         "unregister broker 4 [disruptive, cannot be undone]",

@@ -5,6 +5,7 @@ from logctl.admin.moves.facts import DISKS
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED
 from logctl.admin.moves.owned_throttles import ThrottleClaim
 from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.moves.step_check import check_cancellations, check_moves
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS
 from logctl.client.admin.configs import Entity
 from logctl.client.routing import ClusterBroker
@@ -28,3 +29,8 @@ def claim(plan_id="", partition=0, brokers="12", **fields):
     """Return a throttle of 900 B/s for a partition of topic a, where there was no throttle before."""
     rates, lists = {broker: dict.fromkeys(RATES) for broker in brokers}, {"a": dict.fromkeys(REPLICAS)}
     return ThrottleClaim(900, {"a": [partition]}, rates, lists, plan_id=plan_id)._replace(**fields)
+
+
+def gated(plan, seen):
+    """Return the plan after its gates on the cluster `seen`."""
+    return check_cancellations(check_moves(plan, None, lambda _: seen), None, lambda _: seen)

@@ -244,6 +244,8 @@ def test_a_topic_gets_more_replicas_and_loses_them_in_the_rollback(three: ThreeN
     three("topic", "create", "single", "--partitions", "3", "--replication-factor", "1")
     three("playbook", "run", "raise-replication-factor", "-p", "topic=single", "-y")
     assert three.topic("single")["replication_factor"] == 3
+    assert "--allow min-isr" in three("playbook", "rollback", "last", "-y", code=5).err
+    three("config", "set", "--topic", "single", "min.insync.replicas=1", "-y")
     three("playbook", "rollback", "last", "-y")
     assert three.topic("single")["replication_factor"] == 1
     three("topic", "delete", "single", "-y")

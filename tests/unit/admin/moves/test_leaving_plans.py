@@ -112,7 +112,7 @@ def test_moves_under_way_are_taken_as_they_will_end() -> None:
     leaving = {"a:0": {"adding": [3], "removing": [4]}}
     seen = snapshot(topic("a", partition(0, 1, 3, 4)), moving=leaving)
     assert where(seen) == {"a:0": (1, 3)}
-    assert [one.settled for one in held_by(4, seen, leaving)] == [(1, 4)]
+    assert [one.settled for one in held_by(4, seen)] == [(1, 4)]
     coming = {"a:0": {"adding": [4], "removing": [3]}}
     assert where(snapshot(topic("a", partition(0, 1, 4, 3)), moving=coming)) == {"a:0": (1, 2)}
 
@@ -132,7 +132,7 @@ def test_a_node_of_this_machine_goes_in_order() -> None:
     assert [step.action for step in plan.steps] == [
         "replicas.move", "voter.remove", "node.stop", "broker.forget", "node.set-aside"
     ]  # fmt: skip
-    assert plan.steps[0].sentence == "move 1 replica of 1 topic from node 4 to other brokers (1, 2)"
+    assert plan.steps[0].sentence == "move a:0 to brokers 1, 2"
     assert {str(one.resource): one.after for one in plan.changes} == {
         "replicas a:0": {"brokers": [1, 2]},
         "voter 4": None,
@@ -141,7 +141,7 @@ def test_a_node_of_this_machine_goes_in_order() -> None:
     }
     undo = plan.steps[0].undo
     assert undo is not None
-    assert undo.arguments == {"partitions": [["a", 0, [1, 4]]]}
+    assert undo.arguments == {"partitions": [["a", 0, [1, 4]]], "elects": True}
 
 
 def test_one_that_runs_elsewhere_is_drained_and_must_then_be_stopped_there() -> None:
@@ -272,7 +272,7 @@ def test_a_node_that_has_left_cannot_be_brought_back_by_undo() -> None:
     with pytest.raises(OperationFailed, match="1ngc cannot be undone") as refused:
         UndoPlan(record).plan(after)
     reason = "reversing this step of the plan needs node 4, which has left the cluster"
-    assert f"to other brokers (1, 2): {reason}" in refused.value.message
+    assert f"to brokers 1, 2: {reason}" in refused.value.message
     assert f"remove node 4 from the quorum's voters: {reason}" in refused.value.message
 
 

@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 import pytest
+from support.fakes.move_snapshots import gated
 
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.registry import find
@@ -73,7 +74,7 @@ def test_a_partition_that_is_there_already_is_not_moved() -> None:
 )
 def test_what_does_not_exist_is_refused(places: Any, brokers: tuple[int, ...], message: str) -> None:
     with pytest.raises(OperationFailed, match=message):
-        MovePartitions(places, brokers).plan(snapshot())
+        gated(MovePartitions(places, brokers).plan(snapshot()), snapshot())
 
 
 def test_a_file_of_kafka_reassign_partitions_is_read() -> None:
@@ -109,7 +110,7 @@ def test_only_what_moves_is_cancelled() -> None:
     plan = CancelMoves({"a": None}).plan(snapshot(MOVING))
     [change], [step] = plan.changes, plan.steps
     assert (change.resource, change.after) == (Resource("move", "a:1"), None)
-    assert step.arguments == {"partitions": [["a", 1]]}
+    assert step.arguments == {"partitions": [["a", 1]], "allowed": []}
     assert step.undo is not None
     assert step.undo.arguments == {"partitions": [["a", 1, [1, 3]]]}
     assert CancelMoves({"a": (0, 1)}).plan(snapshot(MOVING)).notes == ("no reassignment to cancel for: a:0",)
@@ -120,7 +121,7 @@ def test_only_what_moves_is_cancelled() -> None:
 def execute(seen, **arguments):
     operation = find("reassign", "execute").operation(arguments)
     operation.check()
-    return operation.plan(seen)
+    return gated(operation.plan(seen), seen)
 
 
 def with_state(resource, **fields):
@@ -272,7 +273,8 @@ UNTHROTTLED_IN_FC9C3C0 = TWINS[:-1]
 
 def planned(command, seen, **arguments):
     cordon = Config("cordoned.log.dirs", "*", "broker", True, False, False, "list", "", ())
-    return find(*command.split()).operation(arguments).plan(seen._replace(settings={Entity("broker", "2"): (cordon,)}))
+    seen = seen._replace(settings={Entity("broker", "2"): (cordon,)})
+    return gated(find(*command.split()).operation(arguments).plan(seen), seen)
 
 
 @pytest.mark.parametrize(("command", "arguments"), TWINS)

@@ -4,12 +4,15 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from support.fakes import move_snapshots
 
 from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.moves import auto_throttle, gates, leftovers, wave_run
 from logctl.admin.moves.held import HeldPartition
 from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.reassignments import TargetReplicas
+from logctl.admin.moves.schedule import schedule
 from logctl.admin.topics.min_isr import UNREADABLE
 
 PLACE = ("orders", 0)
@@ -57,8 +60,8 @@ def test_a_move_keeps_its_racks_and_an_unknown_rack_counts(before, after, is_ref
 
 @pytest.mark.parametrize(("rate", "adapts", "is_refused"), [(100, False, True), (101, False, False), (1, True, False)])
 def test_a_fixed_throttle_must_exceed_the_write_rate(rate, adapts, is_refused):
-    wave = [ReplicaMove(PLACE, (1,), (2,), 1, bytes_per_s=100)]
-    assert any(gates.throttle_gate([wave], MoveLimits(rate, adapts=adapts))) == is_refused
+    seen = move_snapshots.snapshot((1,), isr=(1,), write_rates={("a", 0): 100})
+    assert any(schedule([TargetReplicas(("a", 0), (2,))], seen, MoveLimits(rate, adapts=adapts)).closed) == is_refused
 
 
 @pytest.mark.parametrize(

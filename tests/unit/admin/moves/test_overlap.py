@@ -3,7 +3,7 @@
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.move_snapshots import claim, snapshot
+from support.fakes.move_snapshots import claim, gated, snapshot
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.moves.continuation import ContinuableMoves
@@ -55,9 +55,10 @@ def test_only_a_repeated_request_waits_for_the_wave_of_an_abandoned_move():
     operation = ContinuableMoves(MovePartitions({"b": None}, (1, 3), pace=MoveLimits(900, allowed=())))
     earlier = OpenClaim(claim("old"), False, True, foreign=Mock(document=operation.plan(snapshot()).document()))
     seen = snapshot((1, 3, 2), moving=["a:0"], claims=[earlier])
-    assert {change.resource.name for change in operation.plan(seen).changes} == {"a:0", "b:0", "rates", "old"}
+    plan = gated(operation.plan(seen), seen)
+    assert {change.resource.name for change in plan.changes} == {"a:0", "b:0", "rates", "old"}
     with pytest.raises(Declined, match="another reassignment"):
-        ContinuableMoves(MovePartitions({"b": None}, (1, 4), pace=MoveLimits(allowed=()))).plan(seen)
+        gated(ContinuableMoves(MovePartitions({"b": None}, (1, 4), pace=MoveLimits(allowed=()))).plan(seen), seen)
 
 
 def test_a_rate_from_another_machines_entry_is_shown_and_confirmed():

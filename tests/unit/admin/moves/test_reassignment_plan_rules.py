@@ -5,15 +5,15 @@ from unittest.mock import Mock
 
 import pytest
 from support.fakes.fixed_results import fix_results, offline_session
-from support.fakes.move_snapshots import A0, A1, B0, claim, snapshot
+from support.fakes.move_snapshots import A0, A1, B0, claim, gated, snapshot
 
 from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.history import DONE, FAILED, INTERRUPTED, UNKNOWN
-from logctl.admin.changes.operation import Risk, Step
+from logctl.admin.changes.operation import Plan, Risk, Step
+from logctl.admin.changes.topic_transition import TopicState, TopicTransition
 from logctl.admin.moves import (
     consequences,
     continuation,
-    destinations,
     facts,
     gates,
     journalled,
@@ -94,7 +94,7 @@ def test_a_single_broker_without_a_rack_closes_the_gate():
 def test_the_throttle_is_measured_against_the_busiest_wave():
     seen, targets = snapshot(write_rates={A1: 40 << 20}), [TargetReplicas(at, (1, 3)) for at in (A0, A1, B0)]
     with pytest.raises(Declined, match="never finishes"):
-        schedule(targets, seen, MoveLimits(1 << 20, 1)).plan("")
+        gated(schedule(targets, seen, MoveLimits(1 << 20, 1, allowed=())).plan(""), seen)
     assert schedule(targets, seen, MoveLimits(1 << 20, 1, adapts=True)).claim().bytes_per_s > 40 << 20
     assert {facts.WRITE_RATES, facts.MIN_ISR, facts.DISKS} <= {*resources_for(MoveLimits(1))}
 
@@ -112,8 +112,9 @@ def test_the_throttle_is_measured_against_the_busiest_wave():
     ],
 )
 def test_no_override_permits_an_impossible_or_outdated_move(seen, origin, error):
+    targets = [TargetReplicas(A0, (3, 4), origin), TargetReplicas(A1, (2, 1))]
     with pytest.raises(error):
-        schedule([TargetReplicas(A0, (3, 4), origin), TargetReplicas(A1, (2, 1))], seen, MoveLimits(9, allowed=GATES))
+        gated(schedule(targets, seen, MoveLimits(9, allowed=GATES)).plan(""), seen)
 
 
 def test_a_dropped_or_tiny_throttle_is_a_warning():
@@ -156,7 +157,7 @@ def test_a_cancellation_is_disruptive_gated_and_takes_only_the_named_topic():
     [step] = CancelMoves({"b": None}).plan(seen).steps
     assert (step.arguments["partitions"], step.risk, step.undo.risk) == ([["b", 0]], Risk.DISRUPTIVE, Risk.DISRUPTIVE)
     with pytest.raises(Declined, match="out-of-sync"):
-        CancelMoves().plan(seen)
+        gated(CancelMoves().plan(seen), seen)
 
 
 @pytest.mark.parametrize(
@@ -241,7 +242,8 @@ def test_only_open_directories_give_room_and_the_largest_replica_gives_the_size(
 
 
 def test_a_planned_min_isr_replaces_the_present_value():
-    seen = facts.with_min_isr(snapshot(min_isr={"a": 1, "b": 2}), {"a": 3})
+    transition = TopicTransition(None, TopicState("a", own={"min.insync.replicas": "3"}), None)
+    seen = facts.with_min_isr(snapshot(min_isr={"a": 1, "b": 2}), Plan("", transitions=(transition,)))
     assert facts.facts_of(seen).min_isr == {"a": 3, "b": 2}
 
 
@@ -277,16 +279,15 @@ def test_levelling_fills_only_open_directories_with_room(target, count):
         ([moving_step(1, 9), Step("replicas.move", "", {"partitions": [[*A1, [1]]]})], [], None, OperationFailed),
         ([Step("process.start", "", {}), moving_step(1, 9)], [], None, None),
         ([moving_step(1, 3)], ["a:0"], None, OperationFailed),
-        ([moving_step(2, 4)], [], "id", None),
+        ([moving_step(2, 4)], [], "id", Declined),
         ([moving_step(1, 2)], ["a:0"], None, None),
         ([moving_step(1, 2)], ["a:0"], "id", Declined),
     ],
 )
-def test_an_earlier_plan_neither_copies_nor_returns_to_a_stopped_broker(monkeypatch, steps, moving, undoes, error):
+def test_an_earlier_plan_neither_copies_nor_returns_to_a_stopped_broker(steps, moving, undoes, error):
     seen = snapshot(down=[2, 3], moving=moving)
-    fix_results(monkeypatch, destinations, observe=seen)
     with pytest.raises(error) if error else nullcontext():
-        destinations.refuse_stopped_destinations(steps, offline_session(refresh=lambda *_: seen), undoes)
+        gated(Plan("", steps=tuple(steps), undoes=undoes), seen)
 
 
 @pytest.mark.parametrize(
@@ -340,7 +341,7 @@ def test_an_undo_that_only_adds_replicas_is_throttled_once(monkeypatch, other, c
     undo = schedule([TargetReplicas(A0, (1, 2, 3)), TargetReplicas(A1, other)], snapshot(), STRICT).plan("")
     undo = undo_throttle.with_default_throttle(undo, None)
     assert ["throttle" in step.arguments for step in undo.steps] == ([False, True, False] if is_throttled else [False])
-    assert undo_throttle.with_default_throttle(undo, None) == undo
+    assert len(undo_throttle.completed_undo(undo._replace(undoes="id"), None).steps) == len(undo.steps)
 
 
 @pytest.mark.parametrize(

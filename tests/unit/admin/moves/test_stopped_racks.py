@@ -3,6 +3,7 @@
 import random
 
 import pytest
+from support.fakes.move_snapshots import gated
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
@@ -43,7 +44,8 @@ def after_broker_7_died(fenced_racks):
 )
 def test_a_new_broker_takes_replicas_only_from_its_rack(command, arguments, fenced_racks):
     operation = find(*command.split()).operation({**arguments, "throttle": "none", "allow": ["broker-down"]})
-    plan = operation.plan(after_broker_7_died(fenced_racks))
+    seen = after_broker_7_died(fenced_racks)
+    plan = gated(operation.plan(seen), seen)
     copying = [target for target in targets_of_plan(plan) if {*target.replicas} != {*target.origin}]
     assert [({*target.origin}, {*target.replicas}) for target in copying] == [({1, 2, 3}, {8, 2, 3})] * 6
     [warning] = plan.warnings

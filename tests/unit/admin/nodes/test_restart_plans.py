@@ -9,7 +9,7 @@ from logctl.admin.moves.facts import DISKS
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.reassign import FillNode
-from logctl.admin.moves.reassignments import TargetReplicas
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.nodes.demote import DemoteNode
 from logctl.admin.nodes.restart import RestartNodes
 from logctl.admin.nodes.rolling import QuorumWatch, RollingFacts, RollingOptions, blocked_by, majority_lost
@@ -47,7 +47,8 @@ def node(node_id: int) -> LocalNode:
 
 
 def test_a_reassignment_keeps_its_new_replica_while_the_metadata_is_older() -> None:
-    [held] = every_partition(snapshot(topic("a", (1, 2))), {"a:0": {"adding": [3], "removing": [1]}})
+    moving = {MOVES: {"a:0": {"adding": [3], "removing": [1]}}}
+    [held] = every_partition(snapshot(topic("a", (1, 2)))._replace(states=moving))
     assert (held.settled, held.target) == ((1, 2), (2, 3))
 
 

@@ -1,0 +1,73 @@
+"""Decides whether a broker is empty, for drains, decommissions and the removal of a machine.
+
+The metadata decides for the topics that the user may describe, so a replica that is being deleted does not count, and a
+stopped broker can be empty. For all other topics, the broker's log directories decide.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.events import Remains
+from logctl.admin.changes.hidden_topics import hidden_text
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.contexts.session import Session
+from logctl.admin.moves.held import held_by, summary
+from logctl.admin.moves.schedule import with_wave_arguments
+from logctl.client.deadline import Backoff
+from logctl.common.errors import Declined
+
+ALL_REPLICAS: Final = SnapshotRequest(None, hidden=True)
+_METADATA_LAG_S: Final = 1.5
+
+
+def replicas_on(broker: int, snapshot: Snapshot) -> str:
+    """Describe the broker's replicas in a snapshot of ALL_REPLICAS; '' if the broker is empty."""
+    parts = [summary(held)] if (held := held_by(broker, snapshot)) else []
+    if hidden := snapshot.hidden.on(broker):
+        parts.append(f"replicas of {hidden_text(len(hidden))}")
+    return " and ".join(parts)
+
+
+def refuse_hidden_replicas(brokers: Sequence[int], snapshot: Snapshot) -> None:
+    """Raise Declined if this user cannot empty one of the brokers."""
+    for broker in brokers:
+        if hidden := snapshot.hidden.on(broker):
+            raise Declined(
+                f"node {broker} holds replicas of {hidden_text(len(hidden))}, and these replicas cannot be moved",
+                "run the command as a user with Describe on all topics, or move only your own topics with "
+                f"`logctl reassign execute --drain {broker} --topic PATTERN`",
+            )
+
+
+def as_drain(plan: Plan, brokers: Sequence[int]) -> Plan:
+    """Return the plan with the aim to empty the brokers. Its waves repeat the aim, because the shared journal has no
+    aims."""
+    aim = {"drains": list(brokers)}
+    return plan._replace(steps=with_wave_arguments(plan.steps, **aim), aims={"replicas": aim}) if brokers else plan
+
+
+def drained_brokers(plan: Plan) -> list[int]:
+    sources = plan.aims.get("replicas", {}), *(step.arguments for step in plan.steps)
+    return sorted({broker for source in sources for broker in source.get("drains", ())})
+
+
+def check_drained(plan: Plan, session: Session) -> Iterator[Remains]:
+    """Yield a failure for each drained broker that is not empty, and a warning where that cannot be read."""
+    if not (brokers := drained_brokers(plan)):
+        return
+    patience, backoff = session.deadline.at_most(_METADATA_LAG_S), Backoff()
+    snapshot = observe(session, ALL_REPLICAS)
+    while not patience.expired and any(replicas_on(broker, snapshot) for broker in brokers):
+        backoff.pause(patience)
+        snapshot = observe(session, ALL_REPLICAS)
+    for broker in brokers:
+        if replicas := replicas_on(broker, snapshot):
+            advice = f"run `logctl node drain {broker}`; its option --cordon keeps new topics off the broker"
+            yield Remains(warning("not-empty", f"broker {broker} still holds {replicas}", advice, broker=broker), True)
+        elif not snapshot.hidden.is_complete or (snapshot.hidden.brokers and broker not in snapshot.brokers):
+            reason = "this user may not describe all topics, and not every broker has listed its replicas"
+            yield Remains(warning("unknown", f"broker {broker} may still hold replicas: {reason}"))

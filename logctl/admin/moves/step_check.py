@@ -1,0 +1,88 @@
+"""Takes the due steps of any plan through the gates: those of a command, a file, an undo or a resumed plan."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from typing import Final
+
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.snapshot import Observe, SnapshotRequest
+from logctl.admin.contexts.session import Session
+from logctl.admin.moves.drain import drained_brokers, refuse_hidden_replicas
+from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, with_min_isr
+from logctl.admin.moves.gates import ClosedGate, cancel_gates, closed_gates, pass_gates
+from logctl.admin.moves.held import every_partition
+from logctl.admin.moves.leftovers import CLAIMS
+from logctl.admin.moves.limits import GATES
+from logctl.admin.moves.owned_throttles import SET_THROTTLES
+from logctl.admin.moves.reassignments import MOVES, targets_in
+from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.client.positions import by_topic
+
+_STARTING_BROKERS: Final = ("process.", "restart.", "service.", "machine.", "engine.", "program.")
+"""The actions after which other brokers may be running."""
+
+
+def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
+    """Return the plan with a warning for each allowed gate. Raises as `closed_gates` and `pass_gates`."""
+    if not (steps := list(_checkable_moves(plan, observe))):
+        return plan
+    waves = [targets_in(step.arguments) for step in steps]
+    undoes = plan.undoes or steps[0].arguments.get("undoes")
+    if undoes or "allowed" not in steps[0].arguments:
+        targets = {place: {*replicas} for wave in waves for place, replicas in wave.items()}
+        snapshot = observe(SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES,)))
+        named = (held for held in every_partition(snapshot) if held.place in targets)
+        if all({*held.settled} == {*held.target} == targets[held.place] for held in named):  # only the order changes
+            return _passed(plan, closed_gates(waves, snapshot), GATES)
+    rate, drained = _fixed_rate(plan, steps[0]), drained_brokers(plan)
+    resources = MOVES, DISKS, MIN_ISR, CLAIMS, *([WRITE_RATES] if rate else [])
+    snapshot = observe(SnapshotRequest(None, resources=resources, hidden=bool(drained)))
+    refuse_hidden_replicas(drained, snapshot)
+    snapshot = with_min_isr(snapshot, plan)
+    closed = closed_gates(waves, snapshot, rate, rolls_back=bool(undoes or steps[0].arguments.get("rolls_back")))
+    is_rollback = undoes and all(change.resource.kind != "move" for change in plan.changes)
+    return _passed(plan, closed, _allowed(plan, steps[0]), f"reassign rollback {undoes}" if is_rollback else "")
+
+
+def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:
+    """As `check_moves`, for the steps that cancel moves."""
+    for step in (step for step in plan.steps if step.action == "move.cancel"):
+        names = {resource.name for resource in step.about}
+        snapshot = observe(SnapshotRequest(tuple(by_topic(map(parse_place, names))), resources=(MOVES,)))
+        moving = [held for held in every_partition(snapshot) if place_text(held.place) in names]
+        plan = _passed(plan, list(cancel_gates(moving, snapshot.brokers)), _allowed(plan, step))
+    return plan
+
+
+def _checkable_moves(plan: Plan, observe: Observe) -> Iterator[Step]:
+    """Yield the steps that move replicas, except those that need a broker which an earlier step may start."""
+    running: Collection[int] | None = None
+    for step in plan.steps:
+        if step.action.startswith(_STARTING_BROKERS):
+            running = observe(SnapshotRequest()).brokers
+        elif step.action == "replicas.move":
+            with suppress(KeyError, TypeError, ValueError):  # the rehearsal names the fault of an edited plan file
+                brokers = {broker for replicas in targets_in(step.arguments).values() for broker in replicas}
+                if running is None or brokers.issubset(running):
+                    yield step
+
+
+def _fixed_rate(plan: Plan, wave: Step) -> int | None:
+    """Return the fixed throttle that the plan has yet to set. An operator may have raised a throttle that is set."""
+    throttle = wave.arguments.get("throttle")
+    is_due = any(step.action == SET_THROTTLES for step in plan.steps)
+    return throttle.get("bytes_per_s") if is_due and throttle and not throttle.get("adapts") else None
+
+
+def _allowed(plan: Plan, step: Step) -> Collection[str]:
+    """Return the gates that only warn. A step without that argument is from a command without --allow, or from a
+    release that did not record the flag."""
+    if plan.undoes:
+        return ()
+    return step.arguments.get("allowed", () if plan.is_taken_over else GATES) or ()
+
+
+def _passed(plan: Plan, closed: Sequence[ClosedGate], allowed: Collection[str], command: str = "") -> Plan:
+    return plan._replace(warnings=tuple(dict.fromkeys((*pass_gates(closed, allowed, command), *plan.warnings))))

@@ -1,0 +1,97 @@
+"""Moves meet the same gates by every route, and a drain succeeds only on an empty broker."""
+
+import json
+import re
+
+import pytest
+from support.change_laws.cluster import three_nodes
+from support.change_laws.operator import Crash, Operator
+from support.change_laws.reader import StateReader
+
+pytestmark = pytest.mark.smoke
+SHRINK = "reassign move t:0 --to 1 --throttle none"
+STRICTER = "config set --topic t min.insync.replicas=2 -y"
+
+
+@pytest.fixture(scope="module", params=["logctl", pytest.param("apache", marks=pytest.mark.java)])
+def cluster(request, tmp_path_factory):
+    with three_nodes(request.param, tmp_path_factory.mktemp("nodes")) as bootstrap:
+        reader = StateReader(bootstrap)
+        yield bootstrap, reader
+        reader.close()
+
+
+@pytest.fixture
+def run(cluster, tmp_path, monkeypatch):
+    bootstrap, reader = cluster
+    operator = Operator(tmp_path, bootstrap)
+    monkeypatch.chdir(tmp_path)
+
+    def run(line, code=0, **options):
+        result = operator.run(line, **options)
+        assert result.code == code, f"{line}: {result.err}"
+        reader.await_brokers()
+        return result
+
+    run("topic delete t late --if-exists -y")
+    run("topic create t --replica-assignment 1:2")
+    return run
+
+
+def follow_hint(run, refusal):
+    run(re.search(r"`logctl (.*?)`", " ".join(refusal.err.split()))[1] + " -y")
+
+
+def test_an_undo_has_the_gates_of_a_rollback_whatever_the_move_allowed(run):
+    run("reassign move t:0 --to 1,2,3 --throttle none --allow min-isr -y")
+    plan_id = run("reassign list -o csv").out.splitlines()[-1].split(",")[0]
+    run("config set --topic t min.insync.replicas=3 -y")
+    run(f"reassign rollback {plan_id} -y", 5)
+    follow_hint(run, run(f"audit undo {plan_id} -y", 5))
+
+
+@pytest.mark.parametrize(("flag", "code"), [("", 5), ("--allow min-isr", 0)])
+def test_a_saved_or_resumed_plan_passes_only_the_gates_that_it_allowed(run, tmp_path, flag, code):
+    (tmp_path / "plan.json").write_text(run(f"{SHRINK} {flag} --dry-run -o json").out)
+    with pytest.raises(Crash):
+        run(f"{SHRINK} {flag} -y", crash_after=2)
+    run(STRICTER)
+    run("reassign move --plan plan.json --dry-run", code)
+    run("audit resume last -y", code)
+    run(f"{SHRINK} --allow min-isr -y")
+
+
+def test_the_undo_of_a_state_file_counts_on_the_minimum_that_it_restores(run, tmp_path):
+    run(f"{SHRINK} -y")
+    topic = {"name": "t", "partitions": 1, "replication_factor": 2, "configs": {"min.insync.replicas": 2}}
+    (tmp_path / "state.yaml").write_text(json.dumps({"owner": "shop", "topics": [topic]}))
+    run("state apply state.yaml --throttle none -y")
+    run("audit undo last -y")
+
+
+@pytest.mark.parametrize(
+    ("drain", "code"),
+    [
+        ("node drain 2", 4),
+        ("reassign execute --drain 2", 4),
+        ("reassign execute --replace 2=3", 4),
+        ("reassign execute --drain 2 --topic t", 0),
+    ],
+)
+def test_a_drain_of_all_topics_fails_if_a_topic_lands_on_the_broker(run, tmp_path, monkeypatch, drain, code):
+    monkeypatch.setattr("logctl.admin.moves.drain._METADATA_LAG_S", 0.01)
+    (tmp_path / "plan.json").write_text(run(f"{drain} --throttle none --dry-run -o json").out)
+    run("topic create late --replica-assignment 2")
+    command = " ".join(drain.split()[:2])
+    assert ("late (1)" in run(f"{command} --plan plan.json -y", code).err) == bool(code)
+
+
+@pytest.mark.parametrize(("minimum", "code"), [(1, 0), (2, 5)])
+def test_a_playbook_counts_on_the_minimum_that_an_earlier_step_sets(run, tmp_path, minimum, code):
+    run(f"config set --topic t min.insync.replicas={3 - minimum} -y")
+    steps = [
+        {"change": "config set", "with": {"topic": "t", "settings": {"min.insync.replicas": minimum}}},
+        {"change": "reassign move", "with": {"partitions": ["t:0"], "to": "1", "throttle": "none"}},
+    ]
+    (tmp_path / "shrink.yaml").write_text(json.dumps({"name": "shrink", "description": "Shrink.", "steps": steps}))
+    assert ("fewer replicas" in run("playbook run shrink.yaml -y", code).err) == bool(code)

@@ -1,0 +1,62 @@
+"""Which gates a stored plan may pass, and what hidden topics mean for a drain or a balance."""
+
+import pytest
+from support.fakes.move_snapshots import gated, snapshot
+
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.registry import find
+from logctl.admin.changes.snapshot import HiddenTopics
+from logctl.admin.changes.team import shared_actions
+from logctl.client.admin.log_dirs import BrokerLogDir
+from logctl.common.errors import AccessDenied, Declined
+
+LAGGING = snapshot(isr=(1,))
+HIDING = snapshot()._replace(hidden=HiddenTopics({"secret": [2, 4]}))
+
+
+def stored(*replicas, **arguments):
+    return Plan("", steps=(Step("replicas.move", "", {"partitions": [["b", 0, replicas]], **arguments}),))
+
+
+def planned(command, seen, **arguments):
+    return find(*command.split()).operation({"throttle": "none", **arguments}).plan(seen)
+
+
+def test_a_plan_of_an_earlier_release_and_the_undo_of_a_new_order_only_warn():
+    assert gated(stored(1, 3), LAGGING).warnings
+    assert gated(stored(2, 1)._replace(undoes="id"), LAGGING).warnings
+
+
+def test_an_entry_of_the_shared_journal_allows_no_gate():
+    [step] = stored(1, 3, allowed=["under-replicated"], drains=[2]).steps
+    step = step._replace(arguments=shared_actions.SHARED_ARGUMENTS["replicas.move"](step.arguments))
+    assert step.arguments["drains"] == [2]
+    with pytest.raises(Declined, match="under-replicated"):
+        gated(Plan("", steps=(step,), is_taken_over=True), LAGGING)
+
+
+def test_a_running_move_needs_no_further_room_and_does_not_block_its_own_plan():
+    seen = snapshot(moving=["b:0"], log_dirs=[BrokerLogDir(3, "/x", 1000, 200, False, ())], sizes={("b", 0): 400})
+    assert gated(stored(1, 3, allowed=[]), seen).warnings == ()
+
+
+@pytest.mark.parametrize("broker", [2, 4])
+def test_no_drain_leaves_hidden_replicas_even_if_it_has_nothing_to_move(broker):
+    for goal in {"drain": [str(broker)]}, {"replace": [f"{broker}=3"]}:
+        with pytest.raises(Declined, match="not authorized"):
+            planned("reassign execute", HIDING, **goal)
+        assert not gated(planned("reassign execute", HIDING, **goal, topic=["a"]), HIDING).aims
+
+
+def test_a_saved_drain_is_refused_for_a_user_who_cannot_finish_it():
+    with pytest.raises(Declined, match="not authorized"):
+        gated(planned("node drain", snapshot(), node=2), HIDING)
+
+
+def test_a_balance_warns_of_hidden_topics():
+    assert "leave out 1 topic" in planned("reassign execute", HIDING, balance="replicas").warnings[0]
+
+
+def test_a_hidden_topic_is_denied_rather_than_missing():
+    with pytest.raises(AccessDenied):
+        planned("reassign move", HIDING, partitions=["secret:0"], to="1")
