@@ -28,6 +28,7 @@ ON_PURPOSE: Final = {
     "playbook_facts: causes: kind": "more kinds of causes; the released kinds keep their meaning",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
+    "plan_resources was there with 'hidden-topics'": "only planners read this kind, and no stored plan names it",
     "--resource-pattern-type: default": "another spelling of --pattern",
 }
 """What differs, and why nobody is worse off. An entry that nothing needs any more fails the last test."""
@@ -89,7 +90,8 @@ def test_every_difference_that_is_excused_is_one(today: Any) -> None:
 
 
 def _reason(difference: str) -> str | None:
-    return next((reason for end, reason in ON_PURPOSE.items() if difference.partition(" was ")[0].endswith(end)), None)
+    path = difference.partition(" was ")[0]
+    return next((reason for end, reason in ON_PURPOSE.items() if path.endswith(end) or difference == end), None)
 
 
 def _lost(released: Any, today: Any, path: str = "") -> Iterator[str]:

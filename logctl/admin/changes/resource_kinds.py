@@ -125,7 +125,6 @@ _KAFKA: Final = {
     "repair": "logctl.admin.tier.repair",
     "restore": "logctl.admin.tier.restore_run",
     "tier-stores": "logctl.admin.tier.settings",
-    "hidden-topics": "logctl.admin.topics.hidden",
     "transaction": "logctl.admin.transactions.kinds",
     "open-transaction": "logctl.admin.transactions.transactions",
     "work": "logctl.admin.unfinished.closing",
