@@ -6,12 +6,11 @@ Metadata omits such topics without a sign. DescribeLogDirs needs only Describe o
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
-from typing import Final
+from collections.abc import Collection, Mapping
+from types import MappingProxyType
+from typing import Final, NamedTuple
 
 from logctl.admin.wording import counted
-from logctl.client.admin.cluster import denied_topics
-from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -21,10 +20,23 @@ PROBE: Final = "logctl-probe"
 _REQUEST_S: Final = 5.0
 
 
-def read_hidden_topics(
-    cluster: Cluster, visible: Collection[str], deadline: Deadline
-) -> tuple[dict[str, set[int]], bool]:
-    """Return the fields of `HiddenTopics`. `visible` are topics that the user is known to see."""
+class HiddenTopics(NamedTuple):
+    """The topics that the user may not describe, each with the running brokers that hold its replicas. Unless
+    `is_complete`, there may be more: the user sees only some topics, and a broker has not listed its replicas."""
+
+    brokers: Mapping[str, Collection[int]] = MappingProxyType({})
+    is_complete: bool = True
+
+    def on(self, broker: int) -> list[str]:
+        """Return the hidden topics with a replica on the broker."""
+        return [name for name, brokers in self.brokers.items() if broker in brokers]
+
+
+def read_hidden_topics(cluster: Cluster, visible: Collection[str], deadline: Deadline) -> HiddenTopics:
+    """Return the hidden topics. `visible` are topics that the user is known to see."""
+    from logctl.client.admin.cluster import denied_topics
+    from logctl.client.admin.log_dirs import describe_log_dirs
+
     unlisted: dict[str, set[int]] = defaultdict(set)
     try:
         directories = describe_log_dirs(cluster, deadline.at_most(min(_REQUEST_S, deadline.left_s / 2)))
@@ -37,7 +49,7 @@ def read_hidden_topics(
                 unlisted[replica.topic].add(directory.broker)
     names = sorted(unlisted) if is_listed else [*sorted(unlisted), PROBE]
     denied = denied_topics(cluster, names, deadline) if names else set()
-    return {name: unlisted[name] for name in sorted(denied & unlisted.keys())}, PROBE not in denied
+    return HiddenTopics({name: unlisted[name] for name in sorted(denied & unlisted.keys())}, PROBE not in denied)
 
 
 def hidden_text(count: int) -> str:

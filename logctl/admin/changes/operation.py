@@ -275,21 +275,6 @@ def _merged_aims(aims: Sequence[Any]) -> Any:
     return list(chain(*aims)) if isinstance(aims[0], list | tuple) else aims[-1]
 
 
-def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> Plan:
-    """Concatenate plans whose resources have observers of their own."""
-    changes = tuple(change for plan in plans for change in plan.changes)
-    steps = tuple(step for plan in plans for step in plan.steps)
-    warnings = tuple(warning for plan in plans for warning in plan.warnings)
-    return Plan(
-        title,
-        changes=changes,
-        steps=steps,
-        warnings=warnings,
-        cluster_id=cluster_id,
-        wants=SnapshotRequest(resources=tuple(change.resource for change in changes)),
-    )
-
-
 def _step_document(step: Step) -> dict[str, Any]:
     return {
         "action": step.action,

@@ -6,11 +6,12 @@ Topics and settings are looked at here. Everything else that can be changed has 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from operator import attrgetter, is_
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.admin.changes.hidden_topics import HiddenTopics, read_hidden_topics
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import with_letters
@@ -132,18 +133,6 @@ class Topic(NamedTuple):
             "configs": dict(self.configs or {}),
             "assignment": {str(partition.number): list(partition.replicas) for partition in self.partitions},
         }
-
-
-class HiddenTopics(NamedTuple):
-    """The topics that the user may not describe, each with the running brokers that hold its replicas. Unless
-    `is_complete`, there may be more: the user sees only some topics, and a broker has not listed its replicas."""
-
-    brokers: Mapping[str, Collection[int]] = MappingProxyType({})
-    is_complete: bool = True
-
-    def on(self, broker: int) -> list[str]:
-        """Return the hidden topics with a replica on the broker."""
-        return [name for name, brokers in self.brokers.items() if broker in brokers]
 
 
 class SnapshotRequest(NamedTuple):
@@ -314,9 +303,7 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
     seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, types=types)
     seen = seen._replace(offers_reassignment=not description_of(cluster, deadline).fact(Trait.REASSIGNMENT).obstacle)
     if wants.hidden:
-        from logctl.admin.changes.hidden_topics import read_hidden_topics
-
-        seen = seen._replace(hidden=HiddenTopics(*read_hidden_topics(cluster, topics, deadline)))
+        seen = seen._replace(hidden=read_hidden_topics(cluster, topics, deadline))
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 

@@ -337,7 +337,7 @@ class TriggerCompaction(NamedTuple):
             for name, own in self.settings.items()
         )
         arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
-        step = Step(trigger_by_settings.name, sentence, arguments, Risk.DISRUPTIVE)
+        step = Step(trigger_by_settings.name, sentence, arguments)
         warnings = [
             f"topic {name} already has {TEMPORARY_TEXT}, which `logctl compact trigger` normally sets only "
             "temporarily, and will keep these values after the compaction; if an interrupted trigger set them, run "

@@ -121,7 +121,7 @@ class RemoveMembers(NamedTuple):
                 "group": self.group, "member": member.member_id, "instance": member.instance_id, "type": member.kind,
             }  # fmt: skip
             changes.append(Change(resource, state, None))
-            steps.append(Step(remove.name, sentence, arguments, Risk.DISRUPTIVE, (resource,)))
+            steps.append(Step(remove.name, sentence, arguments, about=(resource,)))
         notes = tuple(f"group {self.group} has no member {name}" for name in missing)
         if not (steps or notes):
             notes = (f"group {self.group} has no members",)

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.matched_topics import match_topics
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
@@ -72,15 +72,15 @@ def moving(
     change = Change(resource, before, {"offsets": {key(at): offset for at, offset in offsets.items()}})
     back = Undo(
         delete.name, f"delete group {group}, which did not exist before logctl set its offsets",
-        GroupArguments(group=group), Risk.DESTRUCTIVE,
+        GroupArguments(group=group),
     )  # fmt: skip
     if state is not None:
         arguments = _arguments(group, kind, {at: current.get(at) for at in offsets}, state)
         restore = f"restore the offsets that group {group} had before they were changed"
-        back = Undo(set_offsets.name, restore, arguments, Risk.DISRUPTIVE)
+        back = Undo(set_offsets.name, restore, arguments)
     step = Step(
-        set_offsets.name, sentence, _arguments(group, kind, offsets, source), Risk.DISRUPTIVE, (resource,),
-        None if kind == SHARE else back,
+        set_offsets.name, sentence, _arguments(group, kind, offsets, source), about=(resource,),
+        undo=None if kind == SHARE else back,
     )  # fmt: skip
     return change, step
 
@@ -232,13 +232,13 @@ class DeleteOffsets(NamedTuple):
         )
         undo = Undo(
             set_offsets.name, f"restore the deleted offsets of group {self.group}",
-            _arguments(self.group, kind, {at: current[at] for at in gone}, state), Risk.DISRUPTIVE,
+            _arguments(self.group, kind, {at: current[at] for at in gone}, state),
         )  # fmt: skip
         partitions = listed(map(place_text, gone), _NAMED)
         step = Step(
             set_offsets.name, f"delete the committed offsets of group {self.group} in {partitions}",
-            _arguments(self.group, kind, dict.fromkeys(gone)), Risk.DESTRUCTIVE, (resource,),
-            None if kind == SHARE else undo,
+            _arguments(self.group, kind, dict.fromkeys(gone)), about=(resource,),
+            undo=None if kind == SHARE else undo,
         )  # fmt: skip
         return Plan(
             title,
@@ -333,7 +333,7 @@ def _deletion(name: str, state: Mapping[str, Any]) -> Step:
     undo = None
     if held and state["type"] != SHARE:
         arguments = _arguments(name, state["type"], held, state)
-        undo = Undo(set_offsets.name, f"create group {name} again with its offsets", arguments, Risk.SAFE)
+        undo = Undo(set_offsets.name, f"create group {name} again with its offsets", arguments)
     what = f"its {len(held)} committed offsets" if len(held) != 1 else "its committed offset"
     sentence = f"delete {state['type']} group {name} and {what}"
-    return Step(delete.name, sentence, GroupArguments(group=name), Risk.DESTRUCTIVE, (group_resource(name),), undo)
+    return Step(delete.name, sentence, GroupArguments(group=name), about=(group_resource(name),), undo=undo)

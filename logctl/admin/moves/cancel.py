@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.contexts.session import Session
@@ -69,7 +69,7 @@ class CancelMoves(NamedTuple):
         changes = tuple(Change(_move(one), dict(moving[place_text(one.place)]), None) for one in chosen)
         cancelled = Plan("", changes, (_step(chosen, self.allowed),) if chosen else (), warnings=warnings)
         title = f"cancel {counted(len(chosen), 'reassignment')}"
-        plan = joined_plans(title, (cancelled, self._restoration(snapshot, chosen)), snapshot.cluster_id)
+        plan = merge_plans(title, (cancelled, self._restoration(snapshot, chosen)), snapshot.cluster_id)
         if not plan.steps:
             return plan._replace(notes=("no selected partition is being reassigned",))
         named = [
@@ -114,9 +114,8 @@ def _step(chosen: list[HeldPartition], allowed: Collection[str]) -> Step:
         cancel.name,
         f"cancel the reassignment of {named} and keep the original replicas",
         CancelArguments(partitions=[list(one.place) for one in chosen], allowed=list(allowed)),
-        Risk.DISRUPTIVE,
-        tuple(map(_move, chosen)),
-        Undo(move_replicas.name, f"move {named} again", again, Risk.DISRUPTIVE),
+        about=tuple(map(_move, chosen)),
+        undo=Undo(move_replicas.name, f"move {named} again", again),
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan, joined_plans
+from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
 from logctl.admin.moves.limits import MoveLimits
@@ -51,8 +51,8 @@ def reordered_and_elected(title: str, targets: Sequence[TargetReplicas], snapsho
     """The election is planned for the order that the replicas will have by then."""
     orders = {target.place: target.replicas for target in targets}
     places = {name: tuple(numbers) for name, numbers in by_topic(orders).items()}
-    election = Elect(ElectionType.PREFERRED, places).plan(with_replicas(snapshot, orders))
-    return joined_plans(title, (schedule(targets, snapshot, MoveLimits()).plan(title), election), snapshot.cluster_id)
+    election = Elect(ElectionType.PREFERRED, places).plan(with_replicas(snapshot, orders))._replace(notes=())
+    return merge_plans(title, (schedule(targets, snapshot, MoveLimits()).plan(title), election), snapshot.cluster_id)
 
 
 def with_replicas(snapshot: Snapshot, targets: Mapping[TopicPartition, tuple[int, ...]]) -> Snapshot:

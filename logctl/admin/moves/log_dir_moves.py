@@ -16,7 +16,7 @@ from logctl.admin.balance.planner import balance
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -79,7 +79,7 @@ class MoveBetweenLogDirs(NamedTuple):
             claim = claim_of(unclaimed_settings(snapshot), wanted, [self.broker], self.bytes_per_s, [LOG_DIR_RATE])
             plan = throttled(plan, claim, replaces=bool(others))
         title = f"move replicas between the log directories of broker {self.broker}"
-        plan = joined_plans(title, (restoration(one for one in others if one.is_left_over), plan), snapshot.cluster_id)
+        plan = merge_plans(title, (restoration(one for one in others if one.is_left_over), plan), snapshot.cluster_id)
         note = f"no replica of broker {self.broker} has to move to another log directory"
         return plan if plan.steps else plan._replace(notes=(note,))
 
@@ -121,7 +121,7 @@ def moves_in_file(targets: Iterable[TargetReplicas], facts: MoveFacts, allowed: 
         for broker, path in zip(target.replicas, target.log_dirs, strict=False):
             if path != "any":
                 wanted.setdefault(broker, {})[target.place] = path
-    return joined_plans("", [_plan(broker, paths, facts, allowed) for broker, paths in sorted(wanted.items())], None)
+    return merge_plans("", [_plan(broker, paths, facts, allowed) for broker, paths in sorted(wanted.items())], None)
 
 
 def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]) -> Plan:
@@ -148,9 +148,8 @@ def log_dir_plan(broker: int, wanted: Paths, now: Paths) -> Plan:
         move_to_log_dirs.name,
         f"{what} to {listed(sorted(set(wanted.values())))}",
         LogDirArguments(broker=broker, replicas=[[*place, path] for place, path in wanted.items()]),
-        Risk.DISRUPTIVE,
-        tuple(change.resource for change in changes),
-        Undo(move_to_log_dirs.name, f"{what} back", back, Risk.DISRUPTIVE),
+        about=tuple(change.resource for change in changes),
+        undo=Undo(move_to_log_dirs.name, f"{what} back", back),
     )
     return Plan("", changes, (step,))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Operation, Plan, Step, joined_plans
+from logctl.admin.changes.operation import Operation, Plan, Step, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged, observe
 from logctl.admin.changes.state_check import skipped_topics
 from logctl.admin.contexts.session import Session
@@ -72,7 +72,7 @@ class Reassign(NamedTuple):
         found, report = self.scheduled(snapshot)
         moves = found.plan(report["name"], elects=True)
         parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
-        plan = joined_plans(report["name"], parts, snapshot.cluster_id)
+        plan = merge_plans(report["name"], parts, snapshot.cluster_id)
         if self.goal is not None:
             lowered = self.goal.capacities(snapshot).warnings
             hidden = hidden_notes(snapshot) if self.goal.by and not self.goal.topics else ()

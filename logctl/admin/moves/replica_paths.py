@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan, Risk, Step
+from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.log_dir_moves import LogDirArguments, move_to_log_dirs
 from logctl.admin.moves.reassignments import TargetReplicas
@@ -61,7 +61,6 @@ class CancelLogDirMoves(NamedTuple):
                 move_to_log_dirs.name,
                 f"keep {place_text(partition)} on broker {broker} in its current log directory, {current}",
                 LogDirArguments(broker=broker, replicas=[[*partition, current]]),
-                Risk.DISRUPTIVE,
             )
             for partition, broker, _, current, _ in self.replicas
         )

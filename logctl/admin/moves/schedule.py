@@ -7,7 +7,7 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.operation import Change, Plan, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves import gates
@@ -119,7 +119,7 @@ class MoveSchedule(NamedTuple):
             plan = plan._replace(warnings=(*plan.warnings, *running_elsewhere(others)))
         first = restoration(one for one in others if one.is_left_over)
         last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
-        return joined_plans(title, (first, plan, last), self.snapshot.cluster_id)
+        return merge_plans(title, (first, plan, last), self.snapshot.cluster_id)
 
     def claim(self) -> ThrottleClaim | None:
         """Return the throttle of the moves; None if they copy nothing or are not throttled."""
@@ -142,9 +142,9 @@ class MoveSchedule(NamedTuple):
             if copied[number] < copied[-1]:
                 forth["later"] = [copied[-1] - copied[number], busiest[-1] - busiest[number]]
             names = listed(place_text(move.place) for move in wave)
-            undo = Undo(move_replicas.name, f"move {names} back", back, Risk.DISRUPTIVE)
+            undo = Undo(move_replicas.name, f"move {names} back", back)
             about = tuple(held(move.place) for move in wave)
-            yield Step(move_replicas.name, wave_sentence(wave), forth, Risk.DISRUPTIVE, about, undo)
+            yield Step(move_replicas.name, wave_sentence(wave), forth, about=about, undo=undo)
 
 
 def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: MoveLimits) -> MoveSchedule:

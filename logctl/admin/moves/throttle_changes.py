@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logctl.admin.changes.automatic_rates import is_automatic
-from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, joined_plans
+from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.team.cluster_plans import cluster_plans
 from logctl.admin.configs.changes import ChangeSettings
@@ -68,7 +68,7 @@ class RemoveLeftovers(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         claims = claims_in(snapshot)
-        plan = joined_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)], snapshot.cluster_id)
+        plan = merge_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)], snapshot.cluster_id)
         in_use = [
             f"reassignment {one.claim.plan_id} is still running, so its throttles are kept"
             for one in claims

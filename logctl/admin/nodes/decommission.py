@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, joined_plans
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.drain import ALL_REPLICAS, as_drain, refuse_hidden_replicas, replicas_on
@@ -106,11 +106,11 @@ class Decommission(NamedTuple):
         parts = [self._drained(snapshot)]
         if not (self.only_drain or snapshot.uses_zookeeper):
             parts += [self._voteless(snapshot), *self._gone(snapshot)]
-        plan = as_drain(joined_plans(title, parts, snapshot.cluster_id), [self.node_id])
+        plan = as_drain(merge_plans(title, parts, snapshot.cluster_id), [self.node_id])
         if not plan.steps:
             return plan._replace(notes=() if self.is_listed else (self._nothing(snapshot),))
         warnings = (*plan.warnings, *(() if self.only_drain else self._warnings(snapshot)))
-        return plan._replace(warnings=warnings, summary=parts[0].summary)
+        return plan._replace(warnings=warnings, notes=())
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
         if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot):

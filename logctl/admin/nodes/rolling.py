@@ -21,8 +21,8 @@ from collections.abc import Collection, Generator, Mapping
 from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
 from logctl.admin.changes.events import Event, Progressed
-from logctl.admin.changes.hidden_topics import hidden_text, read_hidden_topics
-from logctl.admin.changes.snapshot import HiddenTopics, Topic, topic_from
+from logctl.admin.changes.hidden_topics import HiddenTopics, hidden_text, read_hidden_topics
+from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.nodes.cluster_view import look
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.admin.wording import counted, listed

@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, joined_plans
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
@@ -163,8 +163,8 @@ class _Renewal(NamedTuple):
             else:
                 warnings.append(f"{node.host.name} will present the new certificate after its next start")
         plans = [Plan(title, tuple(changes), tuple(steps), warnings=tuple(warnings))]
-        plans += [self.restart.plan(snapshot)] if self.restart else []
-        return joined_plans(title, [*plans, Plan(title, steps=tuple(checks))], self.security.cluster_id)
+        plans += [self.restart.plan(snapshot)._replace(wants=SnapshotRequest())] if self.restart else []
+        return merge_plans(title, [*plans, Plan(title, steps=tuple(checks))], self.security.cluster_id)
 
     def _write_step(self, node: _RenewedNode) -> Step:
         hosts = host_names(node.host, node.machine.settings)

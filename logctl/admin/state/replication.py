@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan, Risk, joined_plans
+from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
@@ -47,7 +47,7 @@ class FactorChanges(NamedTuple):
         new partitions get as many replicas as the existing partitions."""
         move = Reassign(MoveGoal(factors=self.factors), self.limits).plan(self.snapshot)
         earlier = [plan for plan in plans if not self._follows_move(plan)]
-        return [*earlier, move, *map(_stopped_by_failures, filter(self._follows_move, plans))]
+        return [*earlier, move, *filter(self._follows_move, plans)]
 
     def _follows_move(self, plan: Plan) -> bool:
         changes = [
@@ -58,11 +58,6 @@ class FactorChanges(NamedTuple):
         present = facts_of(self.snapshot).min_isr
         raises_minimum = any(minimum > present.get(name, 1) for name, minimum in planned_min_isr(changes).items())
         return raises_minimum or any("partitions" in (change.after or {}) for change in changes)
-
-
-def _stopped_by_failures(plan: Plan) -> Plan:
-    """Mark safe steps as disruptive: the executor does not start a disruptive step after a failed step."""
-    return plan._replace(steps=tuple(step._replace(risk=max(step.risk, Risk.DISRUPTIVE)) for step in plan.steps))
 
 
 def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> FactorChanges | None:
@@ -108,7 +103,7 @@ def leftover_throttles(session: Session, declared: Declared) -> Plan:
     claims = [entry for entry in claims if names & entry.claim.partitions.keys()]
     left_over = [entry for entry in claims if entry.is_left_over]
     if is_shared(cluster):
-        plan = joined_plans("", [restoration(left_over)], cluster.cluster_id)
+        plan = merge_plans("", [restoration(left_over)], cluster.cluster_id)
         return plan._replace(warnings=(*plan.warnings, *running_elsewhere(claims)))
     warnings = (
         f"the move of {listed(sorted(names & claim.partitions.keys()))} has ended, but the replication throttle of "

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.balance.waves import ReplicaMove
-from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.team.review import StepOperation, reviews
 from logctl.admin.listings.units import rate_text
@@ -45,8 +45,8 @@ def wave(arguments: MoveArguments) -> Operation:
         forth = {**arguments, **arguments_of(TargetReplicas(move.place, move.after) for move in moves)}
         back = {**arguments, **arguments_of(origins), "drains": []}
         names, pace = listed(place_text(move.place) for move in moves), _pace_text(arguments)
-        undo = Undo(move_replicas.name, f"move {names} back{pace}", back, Risk.DISRUPTIVE)
-        step = Step(move_replicas.name, wave_sentence(moves) + pace, forth, Risk.DISRUPTIVE, undo=undo)
+        undo = Undo(move_replicas.name, f"move {names} back{pace}", back)
+        step = Step(move_replicas.name, wave_sentence(moves) + pace, forth, undo=undo)
         return _plan_of("move replicas", changes, step)
 
     return StepOperation(SnapshotRequest(topics, resources=(MOVES,)), plan)
@@ -75,7 +75,7 @@ def log_dir_move(arguments: LogDirArguments) -> Operation:
         wanted = {(topic, number): path for (topic, number, path), _ in states}
         now = {(topic, number): state["path"] for (topic, number, _), state in states if state["path"]}
         title = f"move replicas between the log directories of broker {broker}"
-        return joined_plans(title, [log_dir_plan(broker, wanted, now)] if wanted else [], None)
+        return merge_plans(title, [log_dir_plan(broker, wanted, now)] if wanted else [], None)
 
     return StepOperation(SnapshotRequest(resources=tuple(rows)), plan)
 
@@ -117,4 +117,4 @@ def _risk(rates: list[int]) -> Risk:
 
 
 def _plan_of(title: str, changes: tuple[Change, ...], step: Step) -> Plan:
-    return joined_plans(title, [Plan("", changes, (step,))] if changes else [], None)
+    return merge_plans(title, [Plan("", changes, (step,))] if changes else [], None)

@@ -105,7 +105,7 @@ class AbortHanging(NamedTuple):
             "coordinator_epoch": max(0, before["coordinator_epoch"]),
         }
         producer = f"producer {before['producer_id']}, epoch {before['producer_epoch']}"
-        step = Step(abort.name, f"{title} ({producer})", arguments, Risk.DESTRUCTIVE, (self.resource,))
+        step = Step(abort.name, f"{title} ({producer})", arguments, about=(self.resource,))
         change = Change(self.resource, before, None)
         return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants())
 
@@ -245,8 +245,7 @@ class Terminate(NamedTuple):
             terminate.name,
             sentence,
             TerminateArguments(transactional_id=self.transactional_id, timeout_ms=before["timeout_ms"]),
-            Risk.DESTRUCTIVE,
-            (self.resource,),
+            about=(self.resource,),
         )
         reviewed = {key: before[key] for key in ("producer_id", "open", "transaction")}
         change = Change(self.resource, reviewed, {"open": False, "transaction": None})

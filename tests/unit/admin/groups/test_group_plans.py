@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
@@ -76,7 +77,7 @@ def reset(
     ],
 )
 def test_each_way_of_resetting(operation: ResetGroups, new: int, warning: str) -> None:
-    plan = operation.plan(seen(g=group(t_0=20)))
+    plan = judged(operation, seen(g=group(t_0=20)))
     assert moved(plan) == {"g": {"t-0": new}}
     assert list(plan.warnings) == ([warning] if warning else [])
     [step] = plan.steps
@@ -96,34 +97,34 @@ def test_what_is_there_already_is_left_out() -> None:
 
 
 def test_all_topics_are_those_that_the_group_has_positions_in() -> None:
-    plan = reset(ResetTo.LATEST, places=None).plan(seen(g=group(t_1=5, u_0=0, gone_3=9)))
+    plan = judged(reset(ResetTo.LATEST, places=None), seen(g=group(t_1=5, u_0=0, gone_3=9)))
     assert moved(plan) == {"g": {"t-1": 50, "u-0": 7}}
     assert plan.warnings == ("partition gone:3 no longer exists: the committed offset of group g is not changed",)
 
 
 def test_where_a_group_has_no_position() -> None:
-    assert moved(reset(ResetTo.CURRENT).plan(seen(g=group()))) == {"g": {"t-0": 100}}
+    assert moved(judged(reset(ResetTo.CURRENT), seen(g=group()))) == {"g": {"t-0": 100}}
     with pytest.raises(OperationFailed, match="group g has no committed offset in partition t:0 to shift from"):
-        reset(ResetTo.SHIFT, 1).plan(seen(g=group()))
-    plan = reset(ResetTo.LATEST).plan(seen(g=None))
+        judged(reset(ResetTo.SHIFT, 1), seen(g=group()))
+    plan = judged(reset(ResetTo.LATEST), seen(g=None))
     assert plan.warnings == ("group g does not exist and will be created",)
     assert plan.changes[0].before is None
     assert plan.steps[0].undo is not None
     assert plan.steps[0].undo.action == "group.delete"
     typo = ResetGroups(("biling",), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, existing=("billing",))
     warning = "group biling does not exist and will be created; did you mean the group billing?"
-    assert typo.plan(seen()).warnings == (warning,)
+    assert judged(typo, seen()).warnings == (warning,)
     with pytest.raises(OperationFailed, match="group g does not exist"):
-        reset(ResetTo.LATEST, places=None).plan(seen(g=None))
+        judged(reset(ResetTo.LATEST, places=None), seen(g=None))
 
 
 def test_a_group_with_members_is_refused_or_passed_over() -> None:
     live = group("Stable", members=("desk on 10.0.0.1", "desk on 10.0.0.2"), t_0=20)
     refusal = r"g is Stable, and must be empty; its members: desk on 10\.0\.0\.1, desk on 10"
     with pytest.raises(OperationFailed, match=refusal):
-        reset(ResetTo.LATEST).plan(seen(g=live))
+        judged(reset(ResetTo.LATEST), seen(g=live))
     both = ResetGroups(("g", "h"), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, skip_live=True)
-    plan = both.plan(seen(g=live, h=group(t_0=20)))
+    plan = judged(both, seen(g=live, h=group(t_0=20)))
     assert moved(plan) == {"h": {"t-0": 100}}
     assert plan.warnings[0].endswith("; the group is skipped")
     assert plan.wants.resources == (group_resource("h"),)
@@ -205,22 +206,22 @@ def test_a_file_that_makes_no_sense_is_refused_by_line(text: str, sentence: str)
 
 
 def test_positions_are_copied() -> None:
-    plan = CloneOffsets("a", "b").plan(seen(a=group(t_0=20, u_0=3), b=group(t_0=20, u_0=1)))
+    plan = judged(CloneOffsets("a", "b"), seen(a=group(t_0=20, u_0=3), b=group(t_0=20, u_0=1)))
     assert moved(plan) == {"b": {"u-0": 3}}
     only_t = CloneOffsets("a", "b", patterns=("t*",))
-    assert moved(only_t.plan(seen(a=group(t_0=20, u_0=3), b=None))) == {"b": {"t-0": 20}}
+    assert moved(judged(only_t, seen(a=group(t_0=20, u_0=3), b=None))) == {"b": {"t-0": 20}}
     live = group("Stable", members=("desk on h",), t_0=20)
-    assert CloneOffsets("a", "b").plan(seen(a=live, b=None)).warnings[0].startswith("group a is Stable: ")
+    assert judged(CloneOffsets("a", "b"), seen(a=live, b=None)).warnings[0].startswith("group a is Stable: ")
     with pytest.raises(OperationFailed, match="must be empty; its members: desk on h"):
-        CloneOffsets("a", "b").plan(seen(a=group(t_0=1), b=live))
+        judged(CloneOffsets("a", "b"), seen(a=group(t_0=1), b=live))
     with pytest.raises(OperationFailed, match="group a has no committed offsets to copy"):
-        CloneOffsets("a", "b").plan(seen(a=group(), b=None))
+        judged(CloneOffsets("a", "b"), seen(a=group(), b=None))
     with pytest.raises(UsageError):
         CloneOffsets("a", "a").check()
 
 
 def test_committed_offsets_are_deleted() -> None:
-    plan = DeleteOffsets("g", (("t", None), ("x", None), ("u", (3,)))).plan(seen(g=group(t_0=1, t_1=2, u_0=3)))
+    plan = judged(DeleteOffsets("g", (("t", None), ("x", None), ("u", (3,)))), seen(g=group(t_0=1, t_1=2, u_0=3)))
     assert moved(plan) == {"g": {"t-0": None, "t-1": None}}
     assert plan.notes == (
         "group g has no committed offset in topic x",
@@ -229,10 +230,10 @@ def test_committed_offsets_are_deleted() -> None:
     assert plan.risk is Risk.DESTRUCTIVE
     live = group("Stable", members=("desk on h",), t_0=20, u_0=1)
     with pytest.raises(OperationFailed, match=r"group g reads partition t:0 \(desk on h\)"):
-        DeleteOffsets("g", (("t", None),)).plan(seen(g=live))
-    assert moved(DeleteOffsets("g", (("u", None),)).plan(seen(g=live))) == {"g": {"u-0": None}}
+        judged(DeleteOffsets("g", (("t", None),)), seen(g=live))
+    assert moved(judged(DeleteOffsets("g", (("u", None),)), seen(g=live))) == {"g": {"u-0": None}}
     with pytest.raises(OperationFailed, match="can only be deleted for a whole topic"):
-        DeleteOffsets("g", (("t", (0,)),)).plan(seen(g=group(kind="share", t_0=1, t_1=1)))
+        judged(DeleteOffsets("g", (("t", (0,)),)), seen(g=group(kind="share", t_0=1, t_1=1)))
 
 
 def test_groups_are_deleted() -> None:
@@ -246,7 +247,7 @@ def test_groups_are_deleted() -> None:
 
 
 def test_deleting_all_groups_keeps_those_with_members() -> None:
-    plan = DeleteGroups(("g", "h"), skip_live=True).plan(seen(g=group("Stable", members=("m",)), h=group(t_0=1)))
+    plan = judged(DeleteGroups(("g", "h"), skip_live=True), seen(g=group("Stable", members=("m",)), h=group(t_0=1)))
     assert (list(moved(plan)), plan.warnings) == (["h"], ("groups with members are not deleted: g",))
 
 
@@ -259,7 +260,7 @@ def test_rows_without_an_offset_and_groups_without_a_row_are_named(tmp_path) -> 
 
 def test_json_has_a_warning_for_each_partition_whose_range_lacks_the_offset() -> None:
     held = {("t", number): HELD["t", 0] for number in range(5)}
-    plan = ResetGroups(("g",), ResetTarget(ResetTo.OFFSET, 300), tuple(held), held).plan(seen(g=group(t_0=20)))
+    plan = judged(ResetGroups(("g",), ResetTarget(ResetTo.OFFSET, 300), tuple(held), held), seen(g=group(t_0=20)))
     assert plan.document_warnings() == [
         f"partition t:{number} ends at offset 100: resetting the group to 100, not the requested 300"
         for number in range(5)

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from support.fakes.assessed import judged
 from support.fakes.fixed_results import fix_results, offline_session
 
 from logctl.admin.changes.consequence import warning
@@ -65,7 +66,7 @@ def seen(**groups):
     ],
 )
 def test_an_undo_restores_each_changed_offset_or_its_absence(operation, restored, risks):
-    plan = operation.plan(seen(g=group(0, 7), source=group(3, 3, 0)))
+    plan = judged(operation, seen(g=group(0, 7), source=group(3, 3, 0)))
     [step] = plan.steps
     assert step.undo.arguments["offsets"] == [["t", *entry] for entry in enumerate(restored)]
     assert plan.changes[0].before["offsets"] == group(*restored[:2])["offsets"]
@@ -73,7 +74,7 @@ def test_an_undo_restores_each_changed_offset_or_its_absence(operation, restored
 
 
 def test_an_undo_deletes_only_a_group_that_the_reset_has_created():
-    undos = [TO_END.plan(seen(g=state)).steps[0].undo for state in (None, group())]
+    undos = [judged(TO_END, seen(g=state)).steps[0].undo for state in (None, group())]
     assert [(undo.action, undo.risk) for undo in undos] == [
         ("group.delete", Risk.DESTRUCTIVE),
         ("group.set_offsets", Risk.DISRUPTIVE),
@@ -146,9 +147,9 @@ def test_a_reset_looks_up_pending_offsets_and_refuses_unknown_partitions(monkeyp
     topic = SimpleNamespace(name="t", error_code=0, partitions=[Mock(partition_index=number) for number in (0, 1)])
     cluster = Mock(refresh=lambda *_: Mock(topics=[topic]))
     calls = fix_results(monkeypatch, reset, ranges=TO_END.held, pending_offsets={("g", T1), ("g", T2), ("h", T0)})
-    [text] = (
-        reset.prepare(cluster, ResetScope(("g",), (("t", None),)), LATEST, {}, None).plan(seen(g=group(1))).warnings
-    )
+    [text] = judged(
+        reset.prepare(cluster, ResetScope(("g",), (("t", None),)), LATEST, {}, None), seen(g=group(1))
+    ).warnings
     assert "pending offsets of group g in t:1, and" in text
     assert (calls.pending_offsets.call_args.args[1], calls.ranges.call_args.args[2]) == ({"g": [T0, T1]}, False)
     with pytest.raises(NotFound, match="t:2"):
@@ -244,7 +245,7 @@ def test_offsets_are_deleted_only_after_the_others_were_set(monkeypatch, error):
     ],
 )
 def test_a_reset_that_a_client_without_membership_overwrites_fails(monkeypatch, now, interval_s, remains):
-    plan = TO_END.plan(seen(g=group(1)))._replace(
+    plan = judged(TO_END, seen(g=group(1)))._replace(
         consequences=(warning("still-committing", "", group="g", interval_s=interval_s),)
     )
     calls = fix_results(monkeypatch, overwritten, group_states=({"g": now}, {}), Deadline=Mock(expired=True))
@@ -261,7 +262,7 @@ def test_the_check_of_a_reset_waits_for_the_slowest_client(monkeypatch):
     warnings = [
         warning("still-committing", "", group=name, interval_s=seconds) for name, seconds in (("g", 1), ("h", 9))
     ]
-    plan = TO_END._replace(names=("g", "h")).plan(seen())._replace(consequences=warnings)
+    plan = judged(TO_END._replace(names=("g", "h")), seen())._replace(consequences=warnings)
     calls = fix_results(monkeypatch, overwritten, group_states=({}, {}), Deadline=Mock(expired=True))
     assert len(list(overwritten.check_offsets(plan, offline_session()))) == 2
     assert calls.Deadline.call_args.args[0] > 9
@@ -302,7 +303,7 @@ def listing(monkeypatch):
 )
 def test_only_groups_known_to_be_idle_are_deleted_as_idle(listing, selection, deleted, warnings):
     deletion = DeleteChosen(selection, idle_s=60).resolve(offline_session())
-    assert (deletion.names, len(deletion.plan(seen(idle=group())).warnings), deletion.skip_live) == (
+    assert (deletion.names, len(judged(deletion, seen(idle=group())).warnings), deletion.skip_live) == (
         deleted,
         warnings,
         True,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from support.fakes.assessed import judged
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
@@ -64,7 +65,7 @@ def seen(resource: Resource, found: dict[str, Any] | None) -> Snapshot:
 
 
 def test_a_hanging_transaction_is_aborted_with_the_epochs_of_its_producer() -> None:
-    plan = ABORT.plan(seen(ABORT.resource, OPEN))
+    plan = judged(ABORT, seen(ABORT.resource, OPEN))
     [step], [change] = plan.steps, plan.changes
     assert (step.action, plan.risk) == ("transaction.abort", Risk.DESTRUCTIVE)
     assert step.arguments == {
@@ -88,9 +89,9 @@ def test_one_that_is_over_needs_nothing() -> None:
 def test_one_that_does_not_hang_is_left_to_its_coordinator() -> None:
     held = seen(ABORT.resource, {**OPEN, "held_by": "pay", "held_state": "Ongoing"})
     with pytest.raises(OperationFailed, match=r"is not hanging: the coordinator reports that .* pay") as refused:
-        ABORT.plan(held)
+        judged(ABORT, held)
     assert "logctl txn terminate pay" in refused.value.hint
-    forced = ABORT._replace(forced=True).plan(held)
+    forced = judged(ABORT._replace(forced=True), held)
     assert len(forced.steps) == len(forced.warnings) == 1
 
 
@@ -115,7 +116,7 @@ ONGOING: dict[str, Any] = {
 
 
 def test_an_open_transaction_is_terminated_and_its_timeout_stays() -> None:
-    plan = TERMINATE.plan(seen(TERMINATE.resource, ONGOING))
+    plan = judged(TERMINATE, seen(TERMINATE.resource, ONGOING))
     [step], [change] = plan.steps, plan.changes
     assert (step.action, plan.risk) == ("transaction.terminate", Risk.DESTRUCTIVE)
     assert step.arguments == {"transactional_id": "pay", "timeout_ms": 60_000}
