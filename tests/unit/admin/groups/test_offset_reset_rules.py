@@ -57,9 +57,9 @@ def seen(**groups):
 @pytest.mark.parametrize(
     ("operation", "restored", "risks"),
     [
-        (TO_END, [0, 7, None], (Risk.DISRUPTIVE, Risk.DISRUPTIVE)),
+        (TO_END, [0, 7, None], (Risk.DISRUPTIVE, Risk.DESTRUCTIVE)),
         (TO_END._replace(places=(T0,)), [0], (Risk.DISRUPTIVE, Risk.DISRUPTIVE)),
-        (CloneOffsets("source", "g"), [0, 7, None], (Risk.DISRUPTIVE, Risk.DISRUPTIVE)),
+        (CloneOffsets("source", "g"), [0, 7, None], (Risk.DISRUPTIVE, Risk.DESTRUCTIVE)),
         (DeleteOffsets("g"), [0, 7], (Risk.DESTRUCTIVE, Risk.DISRUPTIVE)),
         (DeleteOffsets("g", (("t", (0,)), ("u", (1,)))), [0], (Risk.DESTRUCTIVE, Risk.DISRUPTIVE)),
         (DeleteGroups(("g",)), [0, 7], (Risk.DESTRUCTIVE, Risk.SAFE)),
@@ -77,7 +77,7 @@ def test_an_undo_deletes_only_a_group_that_the_reset_has_created():
     undos = [judged(TO_END, seen(g=state)).steps[0].undo for state in (None, group())]
     assert [(undo.action, undo.risk) for undo in undos] == [
         ("group.delete", Risk.DESTRUCTIVE),
-        ("group.set_offsets", Risk.DISRUPTIVE),
+        ("group.set_offsets", Risk.DESTRUCTIVE),
     ]
 
 

@@ -4,6 +4,7 @@ from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
+from support.fakes.assessed import assessed
 from support.fakes.fixed_results import fix_results, offline_session
 from support.fakes.move_snapshots import A0, A1, B0, claim, gated, snapshot
 
@@ -124,7 +125,7 @@ def test_a_dropped_or_tiny_throttle_is_a_warning():
 
 def test_a_move_and_its_undo_are_disruptive_throttled_and_check_the_room():
     plan = scheduled(snapshot((2, 1), moving=["a:0"]), limits=MoveLimits(900, allowed=("racks",))).plan("")
-    first, move, last = plan.steps
+    first, move, last = assessed(plan).steps
     assert move.risk is move.undo.risk is Risk.DISRUPTIVE
     assert move.undo.arguments == move.arguments | {"partitions": [["a", 0, [2, 1]]]}
     assert (move.arguments["checks_room"], [*move.arguments["throttle"]["rates"]]) == (True, ["1", "2", "3"])
@@ -154,7 +155,7 @@ def test_only_throttles_that_are_no_longer_needed_are_lifted(operation, lifted):
 
 def test_a_cancellation_is_disruptive_gated_and_takes_only_the_named_topic():
     seen = snapshot(moving=["a:0", "b:0"], isr=(1,))
-    [step] = CancelMoves({"b": None}).plan(seen).steps
+    [step] = assessed(CancelMoves({"b": None}).plan(seen)).steps
     assert (step.arguments["partitions"], step.risk, step.undo.risk) == ([["b", 0]], Risk.DISRUPTIVE, Risk.DISRUPTIVE)
     with pytest.raises(Declined, match="out-of-sync"):
         gated(CancelMoves().plan(seen), seen)
@@ -252,7 +253,7 @@ def test_a_log_directory_must_be_open_and_have_room_for_all_replicas():
         seen = snapshot(
             log_dirs=[disk(sizes=[200, 200]), disk(path="/y", **target), disk(2, 900, "/y")], sizes={A0: 200, A1: 200}
         )
-        return MoveBetweenLogDirs(1, {"a": None}, "/y", 900, ()).plan(seen).steps
+        return assessed(MoveBetweenLogDirs(1, {"a": None}, "/y", 900, ()).plan(seen)).steps
 
     _, move, _ = steps()
     assert move.risk is move.undo.risk is Risk.DISRUPTIVE
