@@ -18,6 +18,7 @@ from collections.abc import Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
 from logctl.admin.changes.guard import (
@@ -174,10 +175,9 @@ class ChangeRun:
         cluster, ended_id = self.session.cluster, self.origin.resumes or self.origin.undoes
         if STATE_TOPIC not in cluster.topic_ids or cluster.is_read_only:
             return
-        from logctl.admin.changes.team.open_work import TEMPORARY_ACTIONS
         from logctl.admin.sharing.tables import table_of
 
-        stays_open = any(step.action in TEMPORARY_ACTIONS for step in self.whole_plan.steps)
+        stays_open = any(action_facts(step.action).is_temporary for step in self.whole_plan.steps)
         if ended_id or stays_open or table_of(cluster, OPEN_WORK).names():
             from logctl.admin.unfinished.closing import close_settled
 

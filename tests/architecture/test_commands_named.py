@@ -6,8 +6,7 @@ import re
 from pathlib import Path
 from typing import Any
 
-from logctl.admin.catalogue.needed_apis import APIS_OF_ACTION, commands_by_api
-from logctl.admin.changes.registry import changes
+from logctl.admin.catalogue.needed_apis import commands_by_api
 from logctl.cli.completion import complete
 from logctl.client.capabilities import CAPABILITIES
 
@@ -43,7 +42,6 @@ def test_every_command_that_is_named_exists() -> None:
 def test_what_depends_on_an_api_exists() -> None:
     by_api = commands_by_api()
     assert by_api.keys() <= CAPABILITIES.keys()
-    assert APIS_OF_ACTION.keys() <= {action for change in changes() for action in change.actions.split()}
     assert {"quota set", "quota import"} <= set(by_api["AlterClientQuotas"])
     named = {command for commands in by_api.values() for command in commands}
     assert not {command: word for command in named if (word := missing(command.split())) is not None}

@@ -382,7 +382,7 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 # -- the actions of the steps ------------------------------------------------------------------------------------------
 
 
-@action("acl.grant", _grant_effects)
+@action("acl.grant", _grant_effects, apis=("CreateAcls",))
 def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka has no dry run for this request. Ranges are checked again, for a plan that was
     saved."""
@@ -399,7 +399,7 @@ def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(session.cluster, subjects, session.deadline))
 
 
-@action("acl.revoke", revocation_effects)
+@action("acl.revoke", revocation_effects, apis=("DeleteAcls",), harms_clients=True)
 def revoke(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka has no dry run for this request."""
     rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])

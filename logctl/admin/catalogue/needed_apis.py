@@ -4,34 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.registry import changes
-
-APIS_OF_ACTION: Final = {
-    "topic.create": ("CreateTopics",),
-    "topic.add_partitions": ("CreatePartitions",),
-    "topic.delete": ("DeleteTopics",),
-    "log.trim": ("ListOffsets", "DeleteRecords"),
-    "config.change": ("IncrementalAlterConfigs",),
-    "partition.elect": ("ElectLeaders",),
-    "replicas.move": ("AlterPartitionReassignments", "ListPartitionReassignments"),
-    "move.cancel": ("AlterPartitionReassignments", "ListPartitionReassignments"),
-    "replica-dir.move": ("AlterReplicaLogDirs",),
-    "group.delete": ("DeleteGroups",),
-    "acl.grant": ("CreateAcls",),
-    "acl.revoke": ("DeleteAcls",),
-    "quota.change": ("AlterClientQuotas",),
-    "user.set": ("AlterUserScramCredentials",),
-    "user.delete": ("AlterUserScramCredentials",),
-    "token.create": ("CreateDelegationToken",),
-    "token.renew": ("RenewDelegationToken",),
-    "token.expire": ("ExpireDelegationToken",),
-    "transaction.abort": ("WriteTxnMarkers",),
-    "feature.update": ("UpdateFeatures",),
-    "voter.add": ("AddRaftVoter",),
-    "voter.remove": ("RemoveRaftVoter",),
-    "broker.forget": ("UnregisterBroker",),
-}
-"""A change needs the APIs of the actions that it declares."""
 
 _OTHER_COMMANDS: Final = {
     "Produce": ("record produce", "record perf"),
@@ -75,6 +49,6 @@ def commands_by_api() -> dict[str, list[str]]:
     commands = {api: list(names) for api, names in _OTHER_COMMANDS.items()}
     for change in changes():
         if not change.replaced_by:
-            for api in {api for action in change.actions.split() for api in APIS_OF_ACTION.get(action, ())}:
+            for api in {api for action in change.actions.split() for api in action_facts(action).apis}:
                 commands.setdefault(api, []).append(change.command.removeprefix("logctl "))
     return commands

@@ -3,29 +3,59 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from logctl.admin.changes.effect import StepEffects
 from logctl.admin.changes.events import Outcomes, RunningAction
+from logctl.admin.changes.resource_kinds import find_action
 from logctl.admin.contexts.session import Session
 
 _Arguments = TypeVar("_Arguments")
 _Result_co = TypeVar("_Result_co", bound=Outcomes | RunningAction, covariant=True)
 
 
+class ActionFacts(NamedTuple):
+    """What generic code needs to know about an action. As a decorator, it makes a function that action."""
+
+    name: str
+    """'KIND.VERB'. Plans and journals store the name, so it never changes once it is released."""
+    effects: StepEffects | None = None
+    """Decide the step's risk and warnings. Without them, as for machines and services, the planner's risk stays."""
+    apis: tuple[str, ...] = ()
+    """The Kafka APIs that the cluster must offer."""
+    words: str = ""
+    """Describe a step whose own sentence is private or may be forged, where 'VERB KIND' does not."""
+    validates: bool = False
+    """Brokers check the step's values in a dry run."""
+    keeps_validity: bool = False
+    """Later steps about the same resource can be validated before this step has run."""
+    is_temporary: bool = False
+    """A plan with such a step changes settings for a while."""
+    is_restorable: bool = False
+    """The step can be taken back even if it is destructive: its settings, offsets or passwords come back."""
+    harms_clients: bool = False
+    """A disruptive step makes clients skip records, lose the order of keys, or lose access."""
+    explains_errors: bool = False
+    """Each error includes its own hint, and so gets a line of its own."""
+
+    def __call__(self, function: Callable[[Session, _Arguments, bool], _Result_co]) -> Action[_Arguments, _Result_co]:
+        return Action(self, function)
+
+    @property
+    def text(self) -> str:
+        """The action in words, such as 'delete topic'."""
+        noun, _, verb = self.name.replace("_", " ").replace("-", " ").partition(".")
+        return self.words or f"{verb} {noun}"
+
+
 class Action(Generic[_Arguments, _Result_co]):
-    """Carries out the steps with the name 'KIND.VERB', which never changes once it is released.
+    """Carries out the steps that an operation plans as `Step(function.name, ...)`.
 
     The arguments are a TypedDict. A key that a later release adds is NotRequired, because stored plans lack it.
-    `effects` decide the risk of a step. Without them, as for machines and services, the planner's risk stays.
     """
 
-    def __init__(
-        self, name: str, function: Callable[[Session, _Arguments, bool], _Result_co], effects: StepEffects | None = None
-    ) -> None:
-        self.name = name
-        self.function = function
-        self.effects = effects
+    def __init__(self, facts: ActionFacts, function: Callable[[Session, _Arguments, bool], _Result_co]) -> None:
+        self.name, self.facts, self.function = facts.name, facts, function
 
     def __call__(self, session: Session, arguments: _Arguments, dry: bool) -> _Result_co:
         """Do the step, or with `dry` only have the cluster check the step."""
@@ -33,10 +63,10 @@ class Action(Generic[_Arguments, _Result_co]):
 
 
 AnyAction = Action[Any, Outcomes | RunningAction]
+action = ActionFacts
 
 
-def action(
-    name: str, effects: StepEffects | None = None
-) -> Callable[[Callable[[Session, _Arguments, bool], _Result_co]], Action[_Arguments, _Result_co]]:
-    """Make a function the action of this name. An operation then plans `Step(function.name, ...)`."""
-    return lambda function: Action(name, function, effects)
+def action_facts(name: str) -> ActionFacts:
+    """Return the facts of the action that a step names; an unknown action has the defaults."""
+    found = find_action(name)
+    return found.facts if found else ActionFacts(name)

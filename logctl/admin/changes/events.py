@@ -8,7 +8,7 @@ from typing import NamedTuple
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Step
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.common.errors import Declined, LogctlError, OperationFailed
+from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure
 
 Outcomes = Mapping[Resource, LogctlError | None]
 """What became of each resource of a step: None where it was done."""
@@ -157,3 +157,9 @@ Event = (
 
 RunningAction = Generator[Event, None, Outcomes]
 """A long action, which yields its progress and returns the outcomes. It may renew the deadline meanwhile."""
+
+
+def rolling_failure(errors: list[LogctlError], nodes: int) -> LogctlError:
+    """Return the error of a rolling operation, which ends at its first failure and leaves the other nodes untouched."""
+    message = f"the rolling operation was not completed on {len(errors)} of {nodes} nodes"
+    return errors[0] if len(errors) == nodes else PartialFailure(message, [errors[0].message], errors[0].hint)

@@ -10,7 +10,7 @@ that the plan is to stop, and that has ended by itself, is no reason to refuse. 
 refused whole if the cluster rejects one of its values. For each step:
 
 - A step that is about a resource which failed, or whose outcome is unknown, in an earlier step is not begun.
-  A failed move of replicas counts as a failure of their topic.
+  The failure of a part counts for the resource that owns the part.
 - A failure does not hold up steps about other resources, unless they are disruptive: a disruptive plan stops at the
   first failure. Safe steps and destructive ones (each was confirmed) go on.
 - A gate that finds something ends the run: before the first step at once, so that the operator can check; between steps
@@ -30,7 +30,7 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
-from logctl.admin.changes.action import AnyAction
+from logctl.admin.changes.action import AnyAction, action_facts
 from logctl.admin.changes.aims import check_aims, contested
 from logctl.admin.changes.consequence import NOT_VALIDATED, Consequence, warning
 from logctl.admin.changes.events import (
@@ -51,6 +51,7 @@ from logctl.admin.changes.events import (
     Unwritten,
     Verified,
     Waiting,
+    rolling_failure,
 )
 from logctl.admin.changes.operation import SAVE_FIRST, Change, DeletionBackup, Plan, Risk, Step, refuse_other_services
 from logctl.admin.changes.resource_kinds import find_action, resource_kind
@@ -60,11 +61,11 @@ from logctl.admin.changes.state_check import (
     about,
     agrees,
     ended_meanwhile,
-    has_vanished,
-    is_replaced,
+    gone_sentence,
     remaining,
     stale,
     state_of,
+    with_owners,
 )
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
@@ -87,7 +88,6 @@ from logctl.common.errors import (
 _PROPAGATION_S: Final = 1.0
 """How long an accepted change may stay invisible before it is checked for parts that the cluster ignores."""
 
-_VALIDATED_BY_BROKERS: Final = ("topic.create", "topic.add_partitions", "config.change", "quota.change")
 
 HealthChecks = Callable[[Cluster, Sequence[str], Deadline], tuple[str, ...]]
 """(cluster, names of checks, deadline): runs the checks, and returns a message for each serious finding."""
@@ -139,7 +139,7 @@ def validate(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
             for resource, error in _validate_step(number, step, session).items():
                 if error is not None:
                     yield ItemFailed(resource, error)
-        if step.action != "topic.add_partitions":  # a topic's settings are valid with any number of partitions
+        if not action_facts(step.action).keeps_validity:
             changed.update(resources)
 
 
@@ -224,7 +224,7 @@ def _refuse_invalid_values(plan: Plan, session: Session) -> None:
     """Raise the cluster's refusal of a value if the plan, once partly done, could not be undone."""
     if len(plan.steps) == 1 or all(step.undo for step in plan.steps):
         return
-    with_values = tuple(number for number, step in enumerate(plan.steps) if step.action in _VALIDATED_BY_BROKERS)
+    with_values = tuple(number for number, step in enumerate(plan.steps) if action_facts(step.action).validates)
     for event in validate(plan, session, Remaining(with_values)):
         if isinstance(event, ItemFailed):
             raise event.error
@@ -365,8 +365,7 @@ class _Run:
             self._halt = DeadlineExceeded(f"plan '{self._plan.title}' timed out after {self._deadline.timeout_s:g} s")
         if self._halt is not None:
             return self._halt
-        before = self._doubtful.union(self._failed)
-        before |= {Resource("topic", name.partition(":")[0]) for kind, name in before if kind == "replicas"}
+        before = with_owners(self._doubtful.union(self._failed))
         if before.intersection(about(self._plan, step)):
             return OperationFailed("an earlier step of the plan for the same resource was not completed")
         if before and step.risk is Risk.DISRUPTIVE:
@@ -475,12 +474,10 @@ class _Run:
         seen = self._seen.get(resource) or state_of(now, resource)
         if resource in self._seen or (resource.name not in now.failures and agrees(seen, change.after, now.types)):
             return Verified(change, seen, self._sentences.get(resource, ""))
-        if resource.name not in now.failures and has_vanished(change, seen):
-            return Verified(change, None, f"skipped partition {resource.name.partition('@')[0]}: its topic was deleted")
+        if resource.name not in now.failures and (sentence := gone_sentence(change, seen)):
+            return Verified(change, None, sentence)
         if resource in self._contested and resource in self._accepted and resource.name not in now.failures:
             return Verified(change, seen)
-        if is_replaced(change, seen):
-            return Verified(change, None, f"deleted {resource}; another client has since created a topic of this name")
         return None
 
     def _look(self, expected: Sequence[Change]) -> Snapshot:
@@ -506,16 +503,12 @@ class _Run:
             raise DeadlineExceeded(message, "raise --timeout to allow more time")
         by_step = [BY_STEP in (change.after or {}) for change in self._plan.changes]
         if by_step and all(by_step) and not self._plan.services:
-            # A rolling operation ends at its first failure; the other nodes were not touched.
-            if len(failed) == changes:
-                raise errors[0]
-            message = f"the rolling operation was not completed on {len(failed)} of {changes} nodes"
-            raise PartialFailure(message, [errors[0].message], errors[0].hint)
+            raise rolling_failure(errors, changes)
         if len(failed) == changes:
             kinds = {Declined if isinstance(error, GateRefusal) else type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
-            is_restore = any(resource.kind == "records" for resource in failed)  # whose errors include their hints
-            raise _joined(kind, [str(error) for error in errors], as_lines=is_restore)
+            as_lines = any(action_facts(step.action).explains_errors for step in self._plan.steps)
+            raise _joined(kind, [str(error) for error in errors], as_lines=as_lines)
         raise PartialFailure(f"{len(failed)} of {changes} changes failed", [*sentences, *self._unmet])
 
 

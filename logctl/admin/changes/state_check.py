@@ -97,6 +97,19 @@ def has_vanished(change: Change, seen: State) -> bool:
     return seen is None and change.resource.kind in ("replicas", "replica-dir")
 
 
+def gone_sentence(change: Change, seen: State) -> str:
+    """Return the result of a change whose topic is gone although the wanted state is not seen; otherwise ''."""
+    if is_replaced(change, seen):
+        return f"deleted {change.resource}; another client has since created a topic of this name"
+    partition = change.resource.name.partition("@")[0]
+    return f"skipped partition {partition}: its topic was deleted" if has_vanished(change, seen) else ""
+
+
+def with_owners(resources: set[Resource]) -> set[Resource]:
+    """Return the resources, and the topics of the partitions whose replicas are among them."""
+    return resources | {Resource("topic", name.partition(":")[0]) for kind, name in resources if kind == "replicas"}
+
+
 def vanished_warnings(plan: Plan, snapshot: Snapshot) -> tuple[str, ...]:
     """Return a warning for each deleted topic whose partitions the plan moves."""
     vanished = (change.resource for change in plan.changes if has_vanished(change, state_of(snapshot, change.resource)))

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.changes.operation import (
     SAVE_FIRST,
@@ -207,9 +208,6 @@ def irreversible_steps(plan: Plan) -> list[Step]:
 
 _LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside", "unit.disable")
 
-_RESTORABLE: Final = ("config.change", "tier.configure", "group.set_offsets", "user.delete")
-"""Destructive actions whose step can be taken back: the settings, offsets or passwords themselves come back."""
-
 
 def _nodes_gone(steps: Iterable[Step]) -> set[int]:
     """Return the nodes that the steps have taken out of the cluster for good."""
@@ -253,7 +251,7 @@ def _in_present_order(step: Step, snapshot: Snapshot) -> Step:
 def _undo_step(plan: Plan, step: Step) -> Step:
     assert step.undo is not None
     back = step.undo
-    again = back.risk is not Risk.DESTRUCTIVE or back.action in _RESTORABLE
+    again = back.risk is not Risk.DESTRUCTIVE or action_facts(back.action).is_restorable
     again = again and not secrets_missing(step.arguments)
     redo = Undo(step.action, step.sentence, step.arguments, step.risk) if again else None
     return Step(back.action, back.sentence, back.arguments, back.risk, about(plan, step), redo, step.gates)

@@ -159,7 +159,12 @@ def trigger_support(cluster: Cluster, topics: Sequence[str], deadline: Deadline)
     return max(facts, key=lambda fact: (bool(fact.obstacle), fact.support is Support.UNKNOWN))
 
 
-@action(BY_SETTINGS, on_each("topic", "places", Risk.DISRUPTIVE, deletes=True))
+@action(
+    BY_SETTINGS,
+    on_each("topic", "places", Risk.DISRUPTIVE, deletes=True),
+    words="trigger compaction",
+    is_temporary=True,
+)
 def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) -> Outcomes | RunningAction:
     """Set the temporary values, wait for the log cleaner, and restore the settings."""
     before = arguments["before"]
@@ -376,7 +381,7 @@ def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str,
     return outcomes
 
 
-@action("compaction.restore")
+@action("compaction.restore", words="restore compaction settings")
 def restore(session: Session, arguments: RestoreSettingsArguments, dry: bool) -> Outcomes:
     """Restore the settings that a `compact restore` step names."""
     outcomes = {} if dry else _restore(session, arguments["before"])

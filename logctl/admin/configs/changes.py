@@ -317,7 +317,14 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
 # -- the action --------------------------------------------------------------------------------------------------------
 
 
-@action("config.change", setting_effects)
+@action(
+    "config.change",
+    setting_effects,
+    apis=("IncrementalAlterConfigs",),
+    words="change settings",
+    validates=True,
+    is_restorable=True,
+)
 def change_settings(session: Session, arguments: ConfigArguments, dry: bool) -> dict[Any, LogctlError | None]:
     """The action of a ChangeSettings' step."""
     wanted = {Entity(part["kind"], part["name"]): part["changes"] for part in arguments.get("each") or [arguments]}

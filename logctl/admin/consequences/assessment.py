@@ -11,10 +11,11 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, TypeVar
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.executor import naming_bad_arguments
 from logctl.admin.changes.operation import Plan, Risk, Step, Undo
-from logctl.admin.changes.resource_kinds import find_action, step_kinds
+from logctl.admin.changes.resource_kinds import step_kinds
 from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import RuledAction, plugins
@@ -76,10 +77,9 @@ def _rated(step: _Step, context: StepContext) -> tuple[_Step, list[Effect]]:
     if ruled := _ruled_actions().get(step.action):
         declared = on_each(ruled.kind, ruled.argument, step.risk, deletes=ruled.is_deletion)
         return step, list(declared(step.arguments, context))
-    action = find_action(step.action)
-    if action is None or action.effects is None:
+    if not (own_effects := action_facts(step.action).effects):
         return step, []
-    effects = list(action.effects(step.arguments, context))
+    effects = list(own_effects(step.arguments, context))
     return step._replace(risk=max((effect.risk for effect in effects), default=Risk.SAFE)), effects
 
 

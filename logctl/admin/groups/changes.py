@@ -101,7 +101,7 @@ def _offset_effects(arguments: SetOffsetsArguments, context: StepContext) -> Ite
         yield Effect(Risk.DISRUPTIVE)
 
 
-@action("group.set_offsets", _offset_effects)
+@action("group.set_offsets", _offset_effects, words="set offsets", is_restorable=True, harms_clients=True)
 def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> dict[Any, Any]:
     """Set a group's offsets, and delete those that are None. For `remove_members`, see `live_reset.py`. Kafka has no
     dry run for these requests."""
@@ -134,7 +134,7 @@ def _metadata_and_epoch(cluster: Cluster, arguments: SetOffsetsArguments, at: To
     return (arguments.get("metadata") or {}).get(key(at), ""), epoch if is_same_topic else -1
 
 
-@action("group.delete", on_each("group", "group", Risk.DESTRUCTIVE, deletes=True))
+@action("group.delete", on_each("group", "group", Risk.DESTRUCTIVE, deletes=True), apis=("DeleteGroups",))
 def delete(session: Session, arguments: GroupArguments, dry: bool) -> dict[Any, Any]:
     """Delete the group. Kafka has no dry run for this request."""
     if dry:

@@ -9,7 +9,15 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions, growth_effects
 
 
-@action("topic.add_partitions", growth_effects)
+@action(
+    "topic.add_partitions",
+    growth_effects,
+    apis=("CreatePartitions",),
+    words="add partitions",
+    validates=True,
+    keeps_validity=True,
+    harms_clients=True,
+)
 def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:
     """Add partitions, and start the topic's groups there. A plan of an earlier release changes no group."""
     if "start_groups" not in arguments:

@@ -125,7 +125,7 @@ def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 
 
-@action("move.cancel", always(Risk.DISRUPTIVE))
+@action("move.cancel", always(Risk.DISRUPTIVE), apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
 def cancel(session: Session, arguments: CancelArguments, dry: bool) -> Outcomes:
     """The action of a CancelMoves's step. Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)

@@ -195,7 +195,12 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     return seen
 
 
-@action("replica-dir.move", always(Risk.DISRUPTIVE))
+@action(
+    "replica-dir.move",
+    always(Risk.DISRUPTIVE),
+    apis=("AlterReplicaLogDirs",),
+    words="move replicas between log directories",
+)
 def move_to_log_dirs(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterReplicaLogDirs", session.deadline)

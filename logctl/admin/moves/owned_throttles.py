@@ -175,7 +175,7 @@ def apply_edits(cluster: Cluster, edits: Edits, deadline: Deadline, dry: bool = 
         raise error
 
 
-@action(SET_THROTTLES)
+@action(SET_THROTTLES, is_temporary=True)
 def set_throttles(session: Session, arguments: SetThrottlesArguments, dry: bool) -> Outcomes:
     """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
     cluster, deadline = session.cluster, session.deadline

@@ -66,7 +66,7 @@ def _move_effects(arguments: MoveArguments, context: StepContext) -> Iterator[Ef
             yield Effect(Risk.DISRUPTIVE, resource=Resource("topic", after.name))
 
 
-@action("replicas.move", _move_effects)
+@action("replicas.move", _move_effects, apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
 def move_replicas(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)

@@ -288,7 +288,7 @@ def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
         backoff.pause(deadline)
 
 
-@action("broker.forget")
+@action("broker.forget", apis=("UnregisterBroker",))
 def forget_broker(session: Session, arguments: BrokerArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that unregisters a broker. It waits until a broker that has just stopped is fenced, because a running
     broker must stay registered."""

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from logctl.admin.changes.action import Action
+from logctl.admin.changes.action import action
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.nodes.consequences import of_departures, of_restarts, of_voters
 from logctl.admin.nodes.decommission import forget_broker, observe_directories, set_aside, stop_node
@@ -14,7 +14,7 @@ from logctl.admin.nodes.voters import add_voter, observe_voters, remove_voter
 # Released plan files may name each action of a decommission under 'broker' or under 'node'.
 BROKER_KIND: Final = ResourceKind(
     "broker",
-    actions=(forget_broker, Action("broker.stop", stop_node.function), Action("broker.set-aside", set_aside.function)),
+    actions=(forget_broker, action("broker.stop")(stop_node.function), action("broker.set-aside")(set_aside.function)),
     observe=observe_brokers,
     consequences=(of_departures,),
     shown_by="node list",
@@ -28,7 +28,7 @@ VOTER_KIND: Final = ResourceKind(
 )
 NODE_KIND: Final = ResourceKind(
     "node",
-    actions=(stop_node, set_aside, Action("node.forget", forget_broker.function)),
+    actions=(stop_node, set_aside, action("node.forget")(forget_broker.function)),
     observe=observe_directories,
     consequences=(of_departures,),
     shown_by="node status",

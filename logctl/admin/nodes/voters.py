@@ -310,7 +310,7 @@ def _listeners(quorum: Quorum, node_id: int) -> list[str]:
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-@action("voter.add")
+@action("voter.add", apis=("AddRaftVoter",))
 def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that gives a node a vote. The leader cannot rehearse it; it waits until the node has caught up."""
 
@@ -323,7 +323,7 @@ def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Re
     return {voter(node_id): add_raft_voter(session.cluster, node_id, directory_id, listeners, session.deadline)}
 
 
-@action("voter.remove")
+@action("voter.remove", apis=("RemoveRaftVoter",))
 def remove_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that takes a vote away. The guard looks again: a voter may have gone since it was planned."""
 

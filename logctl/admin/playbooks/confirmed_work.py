@@ -9,17 +9,14 @@ in advance is confirmed for the resources that its arguments name.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.playbooks.model import ChangeStep
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.common.errors import StalePlan
-
-_HARMFUL_DISRUPTIONS: Final = ("group.set_offsets", "acl.revoke", "topic.add_partitions", "user.set")
-"""Actions that delete no data, but make clients skip records, lose the order of keys, or lose access."""
 
 
 class ConfirmedWork:
@@ -67,7 +64,7 @@ def refuse_unshown(planned: PlaybookPlan, key: str, plan: Plan) -> None:
 
 
 def _is_harmful(step: Step) -> bool:
-    return step.risk is Risk.DESTRUCTIVE or (step.risk is Risk.DISRUPTIVE and step.action in _HARMFUL_DISRUPTIONS)
+    return step.risk is Risk.DESTRUCTIVE or (step.risk is Risk.DISRUPTIVE and action_facts(step.action).harms_clients)
 
 
 def _identity(step: Step) -> str:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from logctl.admin.acls.acls import Grant, RevokeRules, RulesArguments
+from logctl.admin.acls.acls import Grant, RevokeRules, RulesArguments, grant, revoke
 from logctl.admin.acls.rules import entry_of, rule_from, rule_of
 from logctl.admin.changes.operation import Change, Operation, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.team.review import StepOperation, reviews
-from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments
+from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
 from logctl.admin.groups.members import RemoveMemberArguments, member_resource, remove
 from logctl.admin.groups.operations import (
     DeleteGroups,
@@ -19,14 +19,22 @@ from logctl.admin.groups.operations import (
     state_of_group,
 )
 from logctl.admin.groups.reset import with_removal
-from logctl.admin.quotas.quotas import ChangeQuota, QuotaArguments, subject_from
+from logctl.admin.quotas.quotas import ChangeQuota, QuotaArguments, change_quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation
-from logctl.admin.transactions.transactions import AbortArguments, AbortHanging, Terminate, TerminateArguments
+from logctl.admin.transactions.transactions import (
+    AbortArguments,
+    AbortHanging,
+    Terminate,
+    TerminateArguments,
+    abort,
+    terminate,
+)
 from logctl.admin.users.users import DeleteUser, DeleteUserArguments
+from logctl.admin.users.users import delete as delete_user
 
 
-@reviews("group.set_offsets")
-def offsets(arguments: SetOffsetsArguments) -> Operation:
+@reviews(set_offsets)
+def review_offsets(arguments: SetOffsetsArguments) -> Operation:
     group = arguments["group"]
     wanted = {(topic, number): offset for topic, number, offset in arguments["offsets"] if offset is not None}
     deleted = tuple((topic, (number,)) for topic, number, offset in arguments["offsets"] if offset is None)
@@ -46,13 +54,13 @@ def offsets(arguments: SetOffsetsArguments) -> Operation:
     return CombinedOperation(title, (*setting, *deleting))
 
 
-@reviews("group.delete")
-def group_deletion(arguments: GroupArguments) -> Operation:
+@reviews(delete)
+def review_group_deletion(arguments: GroupArguments) -> Operation:
     return DeleteGroups((arguments["group"],), if_exists=True)
 
 
-@reviews("member.remove")
-def member_removal(arguments: RemoveMemberArguments) -> Operation:
+@reviews(remove)
+def review_member_removal(arguments: RemoveMemberArguments) -> Operation:
     group, member = arguments["group"], arguments["member"]
     resource = member_resource(member, group)
     title, wants = f"remove members of group {group}", SnapshotRequest(resources=(resource,))
@@ -69,35 +77,35 @@ def member_removal(arguments: RemoveMemberArguments) -> Operation:
     return StepOperation(wants, plan)
 
 
-@reviews("transaction.abort")
-def abort(arguments: AbortArguments) -> Operation:
+@reviews(abort)
+def review_abort(arguments: AbortArguments) -> Operation:
     """Abort the transaction only if it hangs: the author's --force is not the choice of this operator."""
     return AbortHanging(arguments["topic"], arguments["partition"], arguments["start_offset"])
 
 
-@reviews("transaction.terminate")
-def termination(arguments: TerminateArguments) -> Operation:
+@reviews(terminate)
+def review_termination(arguments: TerminateArguments) -> Operation:
     return Terminate(arguments["transactional_id"])
 
 
-@reviews("acl.grant")
-def grant(arguments: RulesArguments) -> Operation:
+@reviews(grant)
+def review_grant(arguments: RulesArguments) -> Operation:
     """Grant the ACLs in the spelling by which risks and rules know them. An undo may restore an ACL without effect,
     which the command's own check would refuse."""
     granting = Grant(tuple(rule_of(entry_of(rule_from(fields))) for fields in arguments["rules"]))
     return StepOperation(granting.wants(), granting.plan)
 
 
-@reviews("acl.revoke")
-def revocation(arguments: RulesArguments) -> Operation:
+@reviews(revoke)
+def review_revocation(arguments: RulesArguments) -> Operation:
     return RevokeRules(tuple(map(rule_from, arguments["rules"])))
 
 
-@reviews("quota.change")
-def quota(arguments: QuotaArguments) -> Operation:
+@reviews(change_quota)
+def review_quota(arguments: QuotaArguments) -> Operation:
     return ChangeQuota(subject_from(arguments["entity"]), arguments["limits"])
 
 
-@reviews("user.delete")
-def user_deletion(arguments: DeleteUserArguments) -> Operation:
+@reviews(delete_user)
+def review_user_deletion(arguments: DeleteUserArguments) -> Operation:
     return DeleteUser(arguments["name"], tuple(arguments.get("mechanisms", ())), if_exists=True)

@@ -7,11 +7,18 @@ from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, R
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.team.review import StepOperation, reviews
 from logctl.admin.listings.units import rate_text
-from logctl.admin.moves.cancel import CancelArguments, CancelMoves
+from logctl.admin.moves.cancel import CancelArguments, CancelMoves, cancel
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.leader_transfer import with_replicas
-from logctl.admin.moves.log_dir_moves import LogDirArguments, log_dir_plan
-from logctl.admin.moves.owned_throttles import ClaimArguments, SetThrottlesArguments, ThrottleClaim, throttled
+from logctl.admin.moves.log_dir_moves import LogDirArguments, log_dir_plan, move_to_log_dirs
+from logctl.admin.moves.owned_throttles import (
+    ClaimArguments,
+    SetThrottlesArguments,
+    ThrottleClaim,
+    restore_throttles,
+    set_throttles,
+    throttled,
+)
 from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, arguments_of, held, targets_in
 from logctl.admin.moves.schedule import wave_sentence
 from logctl.admin.moves.wave_run import move_replicas
@@ -21,8 +28,8 @@ from logctl.client.positions import by_topic
 from logctl.common.amounts import is_small_rate
 
 
-@reviews("replicas.move", leaves=lambda snapshot, arguments: with_replicas(snapshot, targets_in(arguments)))
-def wave(arguments: MoveArguments) -> Operation:
+@reviews(move_replicas, leaves=lambda snapshot, arguments: with_replicas(snapshot, targets_in(arguments)))
+def review_wave(arguments: MoveArguments) -> Operation:
     """Move the partitions that still exist. The undo returns to where they are now, or are moving to."""
     targets = targets_in(arguments)
     topics = tuple(by_topic(targets))
@@ -59,14 +66,14 @@ def _pace_text(arguments: MoveArguments) -> str:
     return f", throttled to {rate_text(throttle['bytes_per_s'])}{' at first' if throttle['adapts'] else ''}"
 
 
-@reviews("move.cancel")
-def cancellation(arguments: CancelArguments) -> Operation:
+@reviews(cancel)
+def review_cancellation(arguments: CancelArguments) -> Operation:
     places = by_topic((topic, number) for topic, number in arguments["partitions"])
     return CancelMoves(places, keeps_throttles=True)
 
 
-@reviews("replica-dir.move")
-def log_dir_move(arguments: LogDirArguments) -> Operation:
+@reviews(move_to_log_dirs)
+def review_log_dir_move(arguments: LogDirArguments) -> Operation:
     broker = arguments["broker"]
     rows = {Resource("replica-dir", f"{row[0]}:{row[1]}@{broker}"): row for row in arguments["replicas"]}
 
@@ -80,14 +87,14 @@ def log_dir_move(arguments: LogDirArguments) -> Operation:
     return StepOperation(SnapshotRequest(resources=tuple(rows)), plan)
 
 
-@reviews("throttles.set")
-def throttling(arguments: SetThrottlesArguments) -> Operation:
+@reviews(set_throttles)
+def review_throttling(arguments: SetThrottlesArguments) -> Operation:
     claim, limit, lift = _throttle_actions(arguments, replaces=arguments["replaces"])
     return ReadyPlan(_plan_of("", (Change(claim.resource, {}, {}),), Step(*limit, undo=lift)))
 
 
-@reviews("throttles.restore")
-def unthrottling(arguments: ClaimArguments) -> Operation:
+@reviews(restore_throttles)
+def review_unthrottling(arguments: ClaimArguments) -> Operation:
     claim, limit, lift = _throttle_actions(arguments, replaces=False)
     step = Step(*lift, undo=lift if claim.plan_id else limit)
     return ReadyPlan(_plan_of("", (Change(claim.resource, {}, {}),), step))

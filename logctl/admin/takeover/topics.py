@@ -14,9 +14,12 @@ from logctl.admin.compaction.cleaner_settings import (
     OpenTrigger,
     RestoreSettingsArguments,
     compaction_of,
+    restore,
+    trigger_by_settings,
 )
-from logctl.admin.compaction.compaction import TriggerArguments, TriggerCompaction
-from logctl.admin.configs.changes import Append, ChangeSettings, ConfigArguments, Edit, Subtract
+from logctl.admin.compaction.compaction import TriggerArguments, TriggerCompaction, trigger
+from logctl.admin.configs.changes import Append, ChangeSettings, ConfigArguments, Edit, Subtract, change_settings
+from logctl.admin.growth.actions import grow
 from logctl.admin.topics.changes import (
     AddPartitions,
     AddPartitionsArguments,
@@ -25,10 +28,12 @@ from logctl.admin.topics.changes import (
     CreateTopicArguments,
     DeleteTopicArguments,
     DeleteTopics,
+    create,
+    delete,
 )
-from logctl.admin.topics.delete_records import Trim, TrimArguments, with_policy
-from logctl.admin.topics.elections import Elect, ElectArguments, ElectionType
-from logctl.admin.topics.trim_policy import OpenTrim, OwnSettings, PolicyArguments
+from logctl.admin.topics.delete_records import Trim, TrimArguments, trim, with_policy
+from logctl.admin.topics.elections import Elect, ElectArguments, ElectionType, elect
+from logctl.admin.topics.trim_policy import OpenTrim, OwnSettings, PolicyArguments, restore_policy
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity
 from logctl.client.names import unknown_topics
@@ -36,19 +41,19 @@ from logctl.client.positions import by_topic
 from logctl.common.errors import StalePlan
 
 
-@reviews("topic.create")
-def creation(arguments: CreateTopicArguments) -> Operation:
+@reviews(create)
+def review_creation(arguments: CreateTopicArguments) -> Operation:
     counts, assignment = (arguments["partitions"], arguments["replication_factor"]), arguments["assignment"]
     return CreateTopic(arguments["name"], *counts, arguments["configs"], tuple(map(tuple, assignment)))
 
 
-@reviews("topic.delete")
-def deletion(arguments: DeleteTopicArguments) -> Operation:
+@reviews(delete)
+def review_deletion(arguments: DeleteTopicArguments) -> Operation:
     return DeleteTopics((arguments["name"],), if_exists=True, internal=True)
 
 
-@reviews("topic.add_partitions")
-def growth(arguments: AddPartitionsArguments) -> Operation:
+@reviews(grow)
+def review_growth(arguments: AddPartitionsArguments) -> Operation:
     """Add the partitions. If the interrupted run has added them, only the offsets of the groups are left."""
     name, total, groups = arguments["name"], arguments["total"], arguments.get("start_groups", "none")
     adding = AddPartitions(name, total, tuple(map(tuple, arguments["assignment"])), groups)
@@ -58,14 +63,14 @@ def growth(arguments: AddPartitionsArguments) -> Operation:
             return added
         title = f"start {groups} groups of topic {name} at offset 0 of partitions {arguments['first']} to {total - 1}"
         change = Change(Resource("topic", name), {"partitions": total}, {"partitions": total})
-        step = Step("topic.add_partitions", title, arguments)
+        step = Step(grow.name, title, arguments)
         return Plan(title, (change,), (step,), wants=adding.wants())
 
     return StepOperation(adding.wants(), plan)
 
 
-@reviews("config.change")
-def settings(arguments: ConfigArguments) -> Operation:
+@reviews(change_settings)
+def review_settings(arguments: ConfigArguments) -> Operation:
     alike: dict[tuple[tuple[str, type, Edit], ...], list[Entity]] = {}  # an Append equals a Subtract, as tuples do
     for part in arguments.get("each") or [arguments]:
         edits = {name: _edit(value) for name, value in part["changes"].items()}
@@ -86,8 +91,8 @@ def _edit(value: str | Mapping[str, Sequence[str]] | None) -> Edit:
     return (Append if verb == "append" else Subtract)(tuple(entries))
 
 
-@reviews("log.trim")
-def trim(arguments: TrimArguments) -> Operation:
+@reviews(trim)
+def review_trim(arguments: TrimArguments) -> Operation:
     """Trim, and leave the settings as they are now. Only the plan's next step restores claimed settings."""
     trimming = Trim({(topic, number): offset for topic, number, offset in arguments["cuts"]})
     identity = {"id": arguments["id"]} if "id" in arguments else {}
@@ -102,8 +107,8 @@ def trim(arguments: TrimArguments) -> Operation:
     return StepOperation(trimming.wants()._replace(topics=tuple(by_topic(trimming.cuts)), configs=True), plan)
 
 
-@reviews("log.restore_policy")
-def policy(arguments: PolicyArguments) -> Operation:
+@reviews(restore_policy)
+def review_policy(arguments: PolicyArguments) -> Operation:
     """Restore the settings as an ordinary change, so that the claimed values are shown, rated and ruled."""
     name, claimed = arguments["name"], arguments["own"]
     change = ChangeSettings(Entity("topic", name), claimed)
@@ -126,19 +131,19 @@ def _present(snapshot: Snapshot, topic: str, claimed: OwnSettings) -> OwnSetting
     return {name: (snapshot.topics[topic].configs or {}).get(name) for name in claimed}
 
 
-@reviews("partition.elect")
-def election(arguments: ElectArguments) -> Operation:
+@reviews(elect)
+def review_election(arguments: ElectArguments) -> Operation:
     places = by_topic((topic, number) for topic, number in arguments["partitions"])
     return Elect(ElectionType[arguments["kind"].upper()], {topic: tuple(numbers) for topic, numbers in places.items()})
 
 
-@reviews("compaction.trigger")
-def trigger(arguments: TriggerArguments) -> Operation:
+@reviews(trigger)
+def review_trigger(arguments: TriggerArguments) -> Operation:
     return _compaction(arguments["places"], TriggerCompaction((), {}, arguments["waits"], True, {}))
 
 
-@reviews("compaction.hurry")
-def trigger_by_settings(arguments: HurryArguments) -> Operation:
+@reviews(trigger_by_settings)
+def review_trigger_by_settings(arguments: HurryArguments) -> Operation:
     closes_segments = arguments.get("closes_segments", False)
     options = TriggerCompaction((), {}, False, False, _open_triggers(arguments), closes_segments)
     return _compaction(arguments["places"], options)
@@ -158,8 +163,8 @@ def _compaction(rows: Sequence[Sequence[Any]], options: TriggerCompaction) -> Op
     return StepOperation(SnapshotRequest(resources=resources), plan)
 
 
-@reviews("compaction.restore")
-def cleaner_settings(arguments: RestoreSettingsArguments) -> Operation:
+@reviews(restore)
+def review_cleaner_settings(arguments: RestoreSettingsArguments) -> Operation:
     return CloseTriggers(_open_triggers(arguments))
 
 

@@ -280,7 +280,7 @@ def _behind(batches: Iterator[PlainBatch], count: int) -> Iterator[PlainBatch]:
             yield batch
 
 
-@action("restore.copy")
+@action("restore.copy", explains_errors=True)
 def restore(session: Session, arguments: CopyArguments, dry: bool) -> Outcomes | RunningAction:
     run = _RestoreRun(session.cluster, arguments, session.deadline)
     return {} if dry else run.events()

@@ -91,7 +91,7 @@ def _tier_effects(arguments: ConfigArguments, context: StepContext) -> Iterator[
             )
 
 
-@action(CONFIGURE, _tier_effects)
+@action(CONFIGURE, _tier_effects, is_restorable=True)
 def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)

@@ -201,7 +201,7 @@ def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> 
             yield Effect(warning=sentence)
 
 
-@action("topic.create", _creation_effects)
+@action("topic.create", _creation_effects, apis=("CreateTopics",), validates=True)
 def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
     """Create the topic of a CreateTopic step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
@@ -411,7 +411,7 @@ def _deletion(topic: Topic) -> Step:
     return Step(delete.name, sentence, arguments, about=(Resource("topic", topic.name),))
 
 
-@action("topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True))
+@action("topic.delete", on_each("topic", "name", Risk.DESTRUCTIVE, deletes=True), apis=("DeleteTopics",))
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline

@@ -346,7 +346,12 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-@action("log.trim", on_each("topic", "cuts", Risk.DESTRUCTIVE, deletes=True))
+@action(
+    "log.trim",
+    on_each("topic", "cuts", Risk.DESTRUCTIVE, deletes=True),
+    apis=("ListOffsets", "DeleteRecords"),
+    words="delete records",
+)
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
     """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}

@@ -233,7 +233,7 @@ def _election_effects(arguments: ElectArguments, context: StepContext) -> Iterat
         yield from on_each("topic", "partitions", Risk.DESTRUCTIVE, deletes=True)(arguments, context)
 
 
-@action("partition.elect", _election_effects)
+@action("partition.elect", _election_effects, apis=("ElectLeaders",), words="elect leaders")
 def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, Any]:
     """Elect the leaders of an Elect step. Kafka has no dry run for this request. A partition that no longer needs an
     election counts as done."""

@@ -99,7 +99,7 @@ def deletion_allowed(session: Session, topic: str, own: OwnSettings) -> Iterator
         _restore(session.until(Deadline(_RESTORE_TIMEOUT_S)), topic, own)
 
 
-@action(_RESTORE)
+@action(_RESTORE, words="restore the cleanup policy", is_temporary=True)
 def restore_policy(session: Session, arguments: PolicyArguments, dry: bool) -> dict[Any, Any]:
     """Restore the settings that still have their temporary values."""
     topic, outcomes = arguments["name"], ExplainedOutcomes()

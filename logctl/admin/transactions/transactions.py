@@ -186,7 +186,7 @@ def _see(cluster: Cluster, name: str, state: ProducerState, seen: ObservedStates
     }
 
 
-@action("transaction.abort", on_each("topic", "topic", Risk.DESTRUCTIVE, deletes=True))
+@action("transaction.abort", on_each("topic", "topic", Risk.DESTRUCTIVE, deletes=True), apis=("WriteTxnMarkers",))
 def abort(session: Session, arguments: AbortArguments, dry: bool) -> dict[Any, Any]:
     """The action of an AbortHanging's step. Nothing checks it but doing it."""
     place = arguments["topic"], arguments["partition"]

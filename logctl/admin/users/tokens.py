@@ -11,7 +11,7 @@ from base64 import b64encode
 from pathlib import Path
 from typing import Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.action import Action, action
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -140,7 +140,7 @@ def _unknown(token_id: str) -> OperationFailed:
     )
 
 
-@action("token.create")
+@action("token.create", apis=("CreateDelegationToken",))
 def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outcomes:
     """Create a delegation token, and write its file. A token whose file cannot be written is expired again."""
     wanted = CreateToken(**arguments)
@@ -185,7 +185,7 @@ def change_expiry(session: Session, arguments: ExpiryArguments, dry: bool) -> Ou
     return {Resource("token", token_id): None}
 
 
-RENEW: Final = Action("token.renew", change_expiry)
-EXPIRE: Final = Action("token.expire", change_expiry)
+RENEW: Final = action("token.renew", apis=("RenewDelegationToken",))(change_expiry)
+EXPIRE: Final = action("token.expire", apis=("ExpireDelegationToken",))(change_expiry)
 
 TOKEN_FILE_KIND: Final = ResourceKind("token-file", observe=observe_token_files, shown_by="token list")

@@ -337,7 +337,7 @@ def _password_effects(arguments: PasswordArguments, context: StepContext) -> Ite
         yield Effect(Risk.DISRUPTIVE, f"clients that use the old password of {user} fail when they next connect")
 
 
-@action("user.set", _password_effects)
+@action("user.set", _password_effects, apis=("AlterUserScramCredentials",), words="set a password", harms_clients=True)
 def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:
     """Salt, hash and set a password by AlterUserScramCredentials; Kafka has no dry run for this request."""
     need(session.cluster, "AlterUserScramCredentials", session.deadline)
@@ -351,7 +351,12 @@ def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> O
     return {Resource("user", name): error}
 
 
-@action("user.delete", on_each("user", "name", Risk.DESTRUCTIVE, deletes=True))
+@action(
+    "user.delete",
+    on_each("user", "name", Risk.DESTRUCTIVE, deletes=True),
+    apis=("AlterUserScramCredentials",),
+    is_restorable=True,
+)
 def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outcomes:
     """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline

@@ -8,11 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.history import DONE, FAILED, HANDED_OVER, OF_PLAYBOOKS, PARTLY, PARTLY_UNDONE, UNDONE
 
 CLOSED_RUNS: Final = (DONE, UNDONE, PARTLY_UNDONE)
-TEMPORARY_ACTIONS: Final = ("throttles.set", "compaction.hurry", "log.restore_policy")
-"""A plan with such a step changes settings for a while."""
 
 
 def closed_by(entries: Sequence[Mapping[str, Any]]) -> set[str]:
@@ -23,6 +22,6 @@ def closed_by(entries: Sequence[Mapping[str, Any]]) -> set[str]:
         return {first["id"]} if outcome in CLOSED_RUNS else set()
     if first["event"] != "planned" or first.get("part_of"):
         return set()
-    if any(step["action"] in TEMPORARY_ACTIONS for step in first["plan"]["steps"]):
+    if any(action_facts(step["action"]).is_temporary for step in first["plan"]["steps"]):
         return set()
     return {first["id"]} if outcome in (DONE, PARTLY, FAILED, HANDED_OVER) else set()

@@ -14,10 +14,11 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, Final
 
+from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.team.entry_shapes import event_fields
 from logctl.admin.changes.team.playbook_entries import published_key, published_run_entry
 from logctl.admin.changes.team.shapes import Malformed
-from logctl.admin.changes.team.shared_actions import SHARED_ARGUMENTS, action_text
+from logctl.admin.changes.team.shared_actions import SHARED_ARGUMENTS
 from logctl.admin.sharing.tables import MAX_PARTS, PART_BYTES
 from logctl.admin.wording import listed
 from logctl.security.secrets import HIDDEN, looks_secret
@@ -63,7 +64,7 @@ def _without_secrets(fields: dict[str, Any]) -> dict[str, Any]:
         for step in plan["steps"]:
             for part in filter(_has_private_values, filter(None, (step, step["undo"]))):
                 names = listed(f"{resource['kind']} {resource['name']}" for resource in step["about"])
-                part["sentence"] = f"{action_text(part['action'])} ({names or _WITHHELD})"
+                part["sentence"] = f"{action_facts(part['action']).text} ({names or _WITHHELD})"
                 plan["warnings"] = plan["warnings"] and [_WITHHELD]  # any warning marks an undo as partial
     for holder in (fields, *fields.get("outcomes", ())):
         if error := holder.get("error"):

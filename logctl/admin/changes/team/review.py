@@ -16,11 +16,12 @@ from contextlib import contextmanager
 from functools import cache
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.action import AnyAction, action_facts
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Operation, Plan, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.changes.state_check import flat
-from logctl.admin.changes.team.shared_actions import action_text, can_take_over
+from logctl.admin.changes.team.shared_actions import can_take_over
 from logctl.admin.plugins import declarations
 from logctl.admin.wording import listed
 from logctl.common.errors import Declined, OperationFailed
@@ -65,9 +66,9 @@ class OnlyListed(OperationFailed):
         )
 
 
-def reviews(action: str, leaves: _Forecast | None = None) -> Callable[[Callable[[Any], Operation]], StepReview]:
+def reviews(action: AnyAction, leaves: _Forecast | None = None) -> Callable[[Callable[[Any], Operation]], StepReview]:
     """Make a function in `admin/takeover` the review of this action."""
-    return lambda operation: StepReview(action, operation, leaves)
+    return lambda operation: StepReview(action.name, operation, leaves)
 
 
 @cache
@@ -91,7 +92,7 @@ def claimed_plan(record: JournalledPlan) -> Plan:
     if not can_take_over(record.document):
         raise OnlyListed(record, (step.action for step in plan.steps))
     steps = (
-        step._replace(sentence=f"{action_text(step.action)} (step {number})")
+        step._replace(sentence=f"{action_facts(step.action).text} (step {number})")
         for number, step in enumerate(plan.steps, 1)
     )
     return Plan(f"resume {record.plan_id}", plan.changes, tuple(steps), cluster_id=plan.cluster_id, wants=plan.wants)

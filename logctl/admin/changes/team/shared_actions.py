@@ -152,23 +152,3 @@ def can_take_over(document: Mapping[str, Any]) -> bool:
     run the plan's other steps, and undo the creation of the user."""
     actions = {step["action"] for step in document["steps"]}
     return bool(actions) and actions - SHARED_ARGUMENTS.keys() <= {"user.set"}
-
-
-_ACTION_TEXTS: Final = {
-    "compaction.hurry": "trigger compaction",
-    "compaction.restore": "restore compaction settings",
-    "config.change": "change settings",
-    "group.set_offsets": "set offsets",
-    "log.restore_policy": "restore the cleanup policy",
-    "log.trim": "delete records",
-    "partition.elect": "elect leaders",
-    "replica-dir.move": "move replicas between log directories",
-    "topic.add_partitions": "add partitions",
-    "user.set": "set a password",
-}
-
-
-def action_text(action: str) -> str:
-    """Return an action in words, for a step whose own sentence is private or may be forged: 'delete topic'."""
-    noun, _, verb = action.replace("_", " ").replace("-", " ").partition(".")
-    return _ACTION_TEXTS.get(action, f"{verb} {noun}")

@@ -289,7 +289,7 @@ def _events(session: Session, arguments: RestoreArguments) -> RunningAction:
     return outcomes
 
 
-@action(RESTORE)
+@action(RESTORE, explains_errors=True)
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes | RunningAction:
     return {} if dry else _events(session, arguments)
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial, update_wrapper
 from typing import Any, Final, TypeVar
 
-from logctl.admin.changes.action import Action, AnyAction
+from logctl.admin.changes.action import AnyAction, action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
@@ -174,7 +174,7 @@ def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Re
         session.deadline.renew()
         return outcomes
 
-    return Action(f"connector.{verb}", update_wrapper(act, perform))
+    return action(f"connector.{verb}")(update_wrapper(act, perform))
 
 
 ACTIONS: Final[tuple[AnyAction, ...]] = (

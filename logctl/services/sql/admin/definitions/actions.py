@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
-from logctl.admin.changes.action import Action, action
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource, topics_of
@@ -185,8 +185,8 @@ def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outco
     return _done({Resource(FLINK_JOB, query.id): f"stopped the Flink job of query {query.id}"})
 
 
-PAUSE: Final = Action("definition.pause", partial(_set_paused, True))
-RESUME: Final = Action("definition.resume", partial(_set_paused, False))
+PAUSE: Final = action("definition.pause")(partial(_set_paused, True))
+RESUME: Final = action("definition.resume")(partial(_set_paused, False))
 
 DEFINITION_KIND: Final = ResourceKind(
     "definition", actions=(PAUSE, RESUME, _check_rights, delete_results, _edit, revoke_unused, _submit_job, _stop_job)
