@@ -18,7 +18,6 @@ from collections.abc import Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
-from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
 from logctl.admin.changes.guard import (
@@ -37,7 +36,7 @@ from logctl.admin.changes.operation import (
     refuse_other_services,
 )
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
-from logctl.admin.changes.resource_kinds import step_kinds
+from logctl.admin.changes.resource_kinds import plan_kinds
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.consequences.assessment import assess
@@ -45,7 +44,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import hooks, service_commands
 from logctl.admin.rules.plan_check import rules_check
-from logctl.admin.sharing.topics import OPEN_WORK, STATE_TOPIC, discover_ahead
+from logctl.admin.sharing.topics import discover_ahead, may_be_shared
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import (
@@ -73,7 +72,7 @@ class Confirmation(NamedTuple):
 
 class Origin(NamedTuple):
     """Where a change comes from, for the journal. `command`: the words that asked for it; `resumes` and `undoes`: the
-    id of the plan that it goes on with, or takes back. `part_of`: the playbook's run and step that it belongs to."""
+    id of the plan that the change continues or undoes. `part_of`: the playbook's run and step."""
 
     command: str = ""
     resumes: str | None = None
@@ -92,12 +91,12 @@ class _Continuable(Protocol):
 
 
 class ChangeRun:
-    """A plan on its way. `plan` has what is left of `whole_plan`; `origin` is written to the journal."""
+    """One run of a plan. `plan` has the due steps of `whole_plan`; `origin` is written to the journal."""
 
     def __init__(self, session: Session, plan: Plan, origin: Origin = UNNAMED, left: Remaining | None = None) -> None:
         self.session = session
         self.origin = origin
-        self.plan = plan if left is None else _only(plan, left)
+        self.plan = plan if left is None else _due_part(plan, left)
         self.whole_plan = plan
         self.step_numbers: Sequence[int] = ()
         """For steps that were planned again, their numbers in the plan that is resumed."""
@@ -159,32 +158,17 @@ class ChangeRun:
         self.conclude()
 
     def conclude(self) -> None:
-        """Update the team's records after a success, also of a plan without steps."""
-        self.record_adoptions()
-        self._close_settled_work()
-
-    def record_adoptions(self) -> None:
-        if self.plan.adoptions and not self.session.cluster.is_read_only:
-            from logctl.admin.changes.adoptions import record_adoptions
-
-            record_adoptions(self.session.cluster, self.plan.adoptions)
-
-    def _close_settled_work(self) -> None:
-        """Close the team's work that no longer needs an operator. A change that has not read the open work, and has
-        closed itself, does not read that work now."""
-        cluster, ended_id = self.session.cluster, self.origin.resumes or self.origin.undoes
-        if STATE_TOPIC not in cluster.topic_ids or cluster.is_read_only:
-            return
-        from logctl.admin.sharing.tables import table_of
-
-        stays_open = any(action_facts(step.action).is_temporary for step in self.whole_plan.steps)
-        if ended_id or stays_open or table_of(cluster, OPEN_WORK).names():
+        """Record a success, also of a plan without steps, and close the team's work that the success has settled."""
+        for kind in plan_kinds(self.plan):
+            if kind.after_success:
+                kind.after_success(self.plan, self.session)
+        if may_be_shared(self.session.cluster):
             from logctl.admin.unfinished.closing import close_settled
 
-            close_settled(self.session, self.whole_plan, ended_id)
+            close_settled(self.session, self.whole_plan, self.origin.resumes or self.origin.undoes)
 
     def start(self, answer: Confirmation) -> dict[Resource, LogctlError]:
-        """Execute the steps until the cluster goes on by itself, and leave it at that. Returns the cluster's refusals
+        """Execute the steps until the cluster continues by itself, and stop watching. Returns the cluster's refusals
         until then; raises as `events` for any other failure."""
         events = self.events(answer)
         refused: dict[Resource, LogctlError] = {}
@@ -236,15 +220,27 @@ class ChangeRun:
 
 
 def plan_change(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
-    """Plan an operation against the cluster as it is."""
-    operation.check()
-    if isinstance(operation, Unresolved):
-        operation = operation.resolve(session)
-        operation.check()
+    """Observe the cluster, plan the operation, and assess the plan."""
+    operation = resolved(operation, session)
     wants = operation.wants()
     if not wants.needs_no_broker:
         discover_ahead(session.cluster, session.deadline)
     snapshot = observe(session, wants)
+    plan = _planned(operation, snapshot, session)
+    return _assessed(ChangeRun(session, plan, origin), wants, snapshot)
+
+
+def resolved(operation: Operation | Unresolved, session: Session) -> Operation:
+    """Check the arguments, and return the operation with the answers that it needs before planning."""
+    operation.check()
+    if isinstance(operation, Unresolved):
+        operation = operation.resolve(session)
+        operation.check()
+    return operation
+
+
+def _planned(operation: Operation, snapshot: Snapshot, session: Session) -> Plan:
+    """Return the operation's plan, bound to its cluster and completed by the kinds of its steps."""
     began_s = time.monotonic()
     plan = operation.plan(snapshot)
     session.deadline.extend(time.monotonic() - began_s)  # the timeout is for the cluster, not for the planner
@@ -252,20 +248,10 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         plan = plan._replace(cluster_id=snapshot.cluster_id)
     if snapshot.services:
         plan = plan._replace(services=snapshot.services, service_ids=snapshot.service_ids)
-    for kind in step_kinds(plan):
+    for kind in plan_kinds(plan):
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
-    run = ChangeRun(session, with_saved_deletions(plan, session), origin)
-    return _with_reverts(_assessed(run, wants, snapshot))
-
-
-def _with_reverts(run: ChangeRun) -> ChangeRun:
-    """Return the run, in which a plan of state files names the journalled changes that it reverts or adopts."""
-    if run.plan.is_of_state_files:
-        from logctl.admin.changes.reverts import with_reverts
-
-        run.plan = with_reverts(run.plan, run.session)
-    return run
+    return with_saved_deletions(plan, session)
 
 
 def with_saved_deletions(plan: Plan, session: Session) -> Plan:
@@ -326,6 +312,9 @@ def _assessed(run: ChangeRun, wants: SnapshotRequest, seen: Snapshot) -> ChangeR
     due = dict(zip(run.due_numbers, run.plan.steps, strict=True))
     steps = tuple(due.get(number, step) for number, step in enumerate(run.whole_plan.steps))
     run.whole_plan = run.plan._replace(steps=steps, changes=run.whole_plan.changes)
+    for kind in () if run.origin.resumes else plan_kinds(run.plan):
+        if kind.check_history:
+            run.plan = kind.check_history(run.plan, run.session)
     return run
 
 
@@ -336,14 +325,14 @@ def resume_plan(
     plan in messages.
 
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
-    planned nor as the plan wants it. Raises OperationFailed if replicas would move to a broker that is not running.
+    planned nor as the plan wants it. Raises the refusal of a closed gate.
     """
     plan = with_saved_deletions(plan, session)
     snapshot = observe(session, plan.wants)
-    return _with_reverts(_assessed(_left_of(session, plan, snapshot, source, origin, done), plan.wants, snapshot))
+    return _assessed(_remaining_run(session, plan, snapshot, source, origin, done), plan.wants, snapshot)
 
 
-def _left_of(
+def _remaining_run(
     session: Session,
     plan: Plan,
     snapshot: Snapshot,
@@ -374,10 +363,10 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
     from logctl.admin.changes.team.review import claimed_plan, refusing_nonsense, with_claimed_author
 
     if not record.is_foreign:
-        run, snapshot = _rest_of(session, with_claimed_author(record.plan(), record), record, origin)
+        run, snapshot = _journalled_run(session, with_claimed_author(record.plan(), record), record, origin)
         return _assessed(run, run.plan.wants, snapshot)
     with refusing_nonsense(record):
-        claimed, _ = _rest_of(session, claimed_plan(record), record, origin)
+        claimed, _ = _journalled_run(session, claimed_plan(record), record, origin)
         return _taken_over(claimed, record)
 
 
@@ -400,18 +389,18 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
     return _assessed(run, wants, snapshot)
 
 
-def _rest_of(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> tuple[ChangeRun, Snapshot]:
+def _journalled_run(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> tuple[ChangeRun, Snapshot]:
     from logctl.admin.changes.history import DONE
 
     source, snapshot = f"plan {record.plan_id}", observe(session, plan.wants)
-    run = _left_of(session, plan, snapshot, source, origin, record.done, tuple(record.steps))
+    run = _remaining_run(session, plan, snapshot, source, origin, record.done, tuple(record.steps))
     if record.outcome == DONE and run.plan.steps:
-        run = _left_of(session, plan._replace(steps=(), changes=()), snapshot, source, origin, ())
+        run = _remaining_run(session, plan._replace(steps=(), changes=()), snapshot, source, origin, ())
     return run, snapshot
 
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:
-    """Return a message for each serious finding of the named checks, with the topic, broker or node concerned."""
+    """Return a message for each serious finding of the named checks, with its subject."""
     from logctl.admin.health import checks
     from logctl.admin.health.causes.evidence import finding_text
 
@@ -434,7 +423,7 @@ def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:
 
 
 def _changes_named_service(session: Session, plan: Plan) -> bool:
-    """Return whether the plan changes only a registry or a Connect cluster that a flag or a variable names."""
+    """Return whether the plan changes only a service that a flag or a variable names."""
     if not (session.target.broker_optional and plan.services):
         return False
     from logctl.admin.contexts.services import overriding_urls
@@ -468,7 +457,7 @@ def _journalled_command(command: str) -> str:
     return " ".join(words[:3]) if service and words[2] in service.secret_verbs else command
 
 
-def _only(plan: Plan, left: Remaining) -> Plan:
+def _due_part(plan: Plan, left: Remaining) -> Plan:
     return plan._replace(
         changes=tuple(change for change in plan.changes if change.resource not in left.settled),
         steps=tuple(plan.steps[number] for number in left.steps),

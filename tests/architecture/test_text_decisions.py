@@ -45,7 +45,7 @@ FOREIGN_TEXT = {
 }
 """The functions that read the text of another program or library."""
 STORED_TEXT = {
-    "admin/changes/history.py:description": "the owners of state files, which a journalled plan has only in its title",
+    "admin/changes/plan_files.py:state_file_owners": "the owners of state files, which a stored plan has only in its title",
     "admin/history_filter.py:_authors": "the author of a journal entry, with the caller of sudo",
     "admin/state/lint.py:_finding": "the FILE:LINE with which every reader of files begins its errors",
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",
@@ -66,7 +66,7 @@ REPETITIONS = {
 }
 """The functions that search a text only so that a name or a sentence is not shown twice."""
 
-_SENTENCE = re.compile(r"(?:^|_)(?:message|hint|sentence|problem|advice|reason|said|note|warning|detail|stderr)$")
+_SENTENCE = re.compile(r"(?:^|_)(?:title|message|hint|sentence|problem|advice|reason|said|note|warning|detail|stderr)$")
 _ERROR = re.compile(r"(?:^|_)(?:error|failure|fault|refusal)$")
 _TWO_WORDS = "[a-z]{2} [a-z]{2}"
 _STRING_TESTS = {"startswith", "endswith", "removeprefix", "removesuffix", "find", "index"}

@@ -6,12 +6,11 @@ left out of the apply nor a change that was made after the planning.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
-from logctl.admin.changes.operation import Adoption
+from logctl.admin.changes.operation import Adoption, Plan
 from logctl.admin.changes.team.declarations import DeclarationStore
-from logctl.client.routing import Cluster
+from logctl.admin.contexts.session import Session
 from logctl.common.errors import LogctlError
 
 ADOPTIONS: Final = DeclarationStore(
@@ -19,9 +18,11 @@ ADOPTIONS: Final = DeclarationStore(
 )
 
 
-def record_adoptions(cluster: Cluster, adoptions: Sequence[Adoption]) -> None:
+def record_adoptions(plan: Plan, session: Session) -> None:
     """Store the adoptions. A failure is only a warning, because the apply has succeeded."""
+    cluster = session.cluster
     try:
-        ADOPTIONS.add(cluster, adoptions)
+        if plan.state_files and plan.state_files.adoptions and not cluster.is_read_only:
+            ADOPTIONS.add(cluster, plan.state_files.adoptions)
     except LogctlError as error:
         cluster.warn_operator(f"direct changes that the state files declare still count as hotfixes: {error.message}")

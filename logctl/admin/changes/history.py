@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.operation import RESTORE_THROTTLES, STATE_FILES_TITLE, Plan
-from logctl.admin.changes.plan_files import plan_from
+from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
+from logctl.admin.changes.plan_files import plan_from, state_file_owners
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.plugins import plugins
 from logctl.admin.wording import listed
@@ -99,12 +99,12 @@ class JournalledPlan:
         if len(work := listed(sentences)) > _STEPS_WIDTH:
             first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
             work = listed([first, *sentences[1:]], 1)
-        owners = self.title.removeprefix(STATE_FILES_TITLE).split(" and owner ")
+        owners = state_file_owners(self.title)
         return f"{work} (state files of {owners[0] if len(owners) == 1 else f'{len(owners)} owners'})"
 
     @property
     def is_of_state_files(self) -> bool:
-        return self.title.startswith(STATE_FILES_TITLE)
+        return bool(state_file_owners(self.title))
 
     @property
     def cluster_id(self) -> str | None:

@@ -89,17 +89,19 @@ class Adoption(NamedTuple):
     plan_id: str
 
 
+class StateFiles(NamedTuple):
+    """What a plan of state files has beyond other plans. Only the adoptions are stored."""
+
+    declared: Mapping[Resource, Mapping[str, object] | None] = MappingProxyType({})
+    """The resources of the files, with their settings or limits."""
+    adoptions: tuple[Adoption, ...] = ()
+    reverts: tuple[Consequence, ...] = ()
+    """The warnings of journalled changes that the plan takes back."""
+    unprompted_refusal: LogctlError | None = None
+
+
 class Plan(NamedTuple):
-    """Changes and the steps that bring them about. No steps: it is already so, and `notes` say why. `summary`: what all
-    steps together amount to, where that is not plain from them. `consequences`: None until they were computed for a
-    preview; they hold current figures, so a plan that is read from a file gets new ones. `services`: the URLs of the
-    services that it was planned against, and `service_ids` their identities. `aims`: what the operator asked
-    for, by kind of resource, as JSON data for that kind's `check_aim`. `stages`: in the plan of a whole playbook,
-    the plans of its changes, one for each step of the playbook. `is_taken_over`: the plan rests on journal entries of
-    another machine, so it is always shown and confirmed. `refusal`: why a part of the request is left out; it gives a
-    dry run its exit code, and is not stored. Nor are `reverts`, the warnings of journalled changes that state files
-    take back, `unprompted_refusal`, which applies unless the operator confirms the plan at a prompt, and `declared`,
-    the resources of state files with their settings or limits. `adoptions` are recorded after a success."""
+    """Changes and the steps that bring them about. Without steps the cluster is as wanted, and `notes` say why."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -109,17 +111,21 @@ class Plan(NamedTuple):
     cluster_id: str | None = None
     wants: SnapshotRequest = SnapshotRequest()
     summary: tuple[str, ...] = ()
+    """What all steps together amount to, where the steps do not show that."""
     consequences: tuple[Consequence, ...] | None = None
+    """None until they are estimated. They hold current figures, so a stored plan gets new consequences."""
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
+    """The URLs and the identities of the services that the plan was made for."""
     aims: Mapping[str, Any] = MappingProxyType({})
+    """What the operator asked for, by kind of resource, as JSON data for that kind's `check_aim`."""
     stages: tuple[Plan, ...] = ()
+    """In the plan of a whole playbook: the plan of each change."""
     is_taken_over: bool = False
+    """The plan rests on journal entries of another machine, so it is always shown and confirmed."""
     refusal: LogctlError | None = None
-    reverts: tuple[Consequence, ...] = ()
-    unprompted_refusal: LogctlError | None = None
-    declared: Mapping[Resource, Mapping[str, object] | None] = MappingProxyType({})
-    adoptions: tuple[Adoption, ...] = ()
+    """Why a part of the request is left out. It gives a dry run its exit code, and is not stored."""
+    state_files: StateFiles | None = None
     undoes: str | None = None
     """The id of the journalled plan that this plan takes back; not stored."""
     not_undone: tuple[str, ...] = ()
@@ -131,8 +137,9 @@ class Plan(NamedTuple):
     """The assessment adds the effects and the topics' transitions, step by step. Neither is stored."""
 
     @property
-    def is_of_state_files(self) -> bool:
-        return self.title.startswith(STATE_FILES_TITLE)
+    def unprompted_refusal(self) -> LogctlError | None:
+        """The refusal that applies unless the operator confirms the plan at a prompt."""
+        return self.state_files.unprompted_refusal if self.state_files else None
 
     @property
     def risk(self) -> Risk:
@@ -168,9 +175,9 @@ class Plan(NamedTuple):
     def document(self) -> dict[str, Any]:
         """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
         later."""
-        aims = dict(self.aims)
-        if self.adoptions:  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
-            aims["adoptions"] = [entry._asdict() for entry in self.adoptions]
+        aims = dict(self.aims)  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
+        if self.state_files and self.state_files.adoptions:
+            aims["adoptions"] = [entry._asdict() for entry in self.state_files.adoptions]
         if self.assessed_warnings:
             aims["assessed_warnings"] = self.assessed_warnings
         document: dict[str, Any] = concealed(

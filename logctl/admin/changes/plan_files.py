@@ -10,7 +10,17 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, warning
-from logctl.admin.changes.operation import PLAN_VERSION, Adoption, Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import (
+    PLAN_VERSION,
+    STATE_FILES_TITLE,
+    Adoption,
+    Change,
+    Plan,
+    Risk,
+    StateFiles,
+    Step,
+    Undo,
+)
 from logctl.admin.changes.resource_kinds import kind_modules
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.client.admin.configs import Entity
@@ -45,6 +55,7 @@ def plan_from(document: object, where: str) -> Plan:
     identities = node["service_ids"]
     aims = dict(node["aims"].mapping()) if node["aims"].value else {}
     adoptions = node["aims"]["adoptions"].each() if aims.pop("adoptions", None) else []
+    adopted = tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in adoptions)
     assessed = node["aims"]["assessed_warnings"].texts() if aims.pop("assessed_warnings", None) else ()
     return Plan(
         title=node["title"].text(),
@@ -59,8 +70,13 @@ def plan_from(document: object, where: str) -> Plan:
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
         aims=aims,
         assessed_warnings=assessed,
-        adoptions=tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in adoptions),
+        state_files=StateFiles(adoptions=adopted) if state_file_owners(node["title"].text()) else None,
     ).with_implied_changes()
+
+
+def state_file_owners(title: str) -> list[str]:
+    """Return the owners if a stored plan is a plan of state files. Only the stored title shows that."""
+    return title.removeprefix(STATE_FILES_TITLE).split(" and owner ") if title.startswith(STATE_FILES_TITLE) else []
 
 
 def _own_warnings(plan: _Node) -> tuple[str, ...]:

@@ -60,6 +60,10 @@ class ResourceKind(NamedTuple):
     """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
     check_new_plan: Callable[[Plan, Session], Plan] | None = None
     """Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
+    check_history: Callable[[Plan, Session], Plan] | None = None
+    """Compares an assessed plan with the journal, unless the plan is resumed from there."""
+    after_success: Callable[[Plan, Session], None] | None = None
+    """Records what a plan has achieved, also a plan without steps."""
     check_aim: Callable[[Plan, Session], Iterable[Remains]] | None = None
     """Reads whether the operator's request is met (`changes/aims.py`)."""
     contested_by: str = ""
@@ -85,6 +89,7 @@ class AddedConsequences(NamedTuple):
 
 _KAFKA: Final = {
     "acl": "logctl.admin.acls.kinds",
+    "state-files": "logctl.admin.changes.reverts",
     "sharing": "logctl.admin.team_setup.switch",
     "setting-names": "logctl.admin.configs.setting_names",
     "group": "logctl.admin.groups.kinds",
@@ -151,8 +156,10 @@ def kind_of_action(action: str) -> ResourceKind:
     return resource_kind(action.partition(".")[0])
 
 
-def step_kinds(plan: Plan) -> list[ResourceKind]:
-    return [resource_kind(name) for name in dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)]
+def plan_kinds(plan: Plan) -> list[ResourceKind]:
+    """Return the kinds whose hooks apply to the plan."""
+    names = [step.action.partition(".")[0] for step in plan.steps] + (["state-files"] if plan.state_files else [])
+    return [resource_kind(name) for name in dict.fromkeys(names)]
 
 
 def find_action(name: str) -> AnyAction | None:

@@ -12,12 +12,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.adoptions import ADOPTIONS
+from logctl.admin.changes.adoptions import ADOPTIONS, record_adoptions
 from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.history import FAILED, JournalledPlan
 from logctl.admin.changes.listing import author_text
-from logctl.admin.changes.operation import Adoption, Change, Plan
+from logctl.admin.changes.operation import Adoption, Change, Plan, StateFiles
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.state_check import about
 from logctl.admin.changes.team.cluster_plans import plans_in
@@ -63,8 +64,9 @@ _Reverted = dict[JournalledPlan, list[_Edit]]
 def with_reverts(plan: Plan, session: Session) -> Plan:
     """Return the plan with its `reverts` and `adoptions`. With a shared journal, a reverted setting that deletes
     records needs a prompt."""
+    files = plan.state_files or StateFiles()
     edits = [edit for change in plan.changes for edit in _edits(change)]
-    if not (resources := {*plan.declared, *(edit.resource for edit in edits)}):
+    if not (resources := {*files.declared, *(edit.resource for edit in edits)}):
         return plan
     began_s = time.monotonic()
     try:
@@ -72,10 +74,11 @@ def with_reverts(plan: Plan, session: Session) -> Plan:
         records = plans_in(journal, plan.cluster_id, whole=True)
         adopted = {entry.declaration for entry in ADOPTIONS.stored(session.cluster)}
     except (UsageError, OperationFailed) as error:
-        return plan._replace(reverts=(warning("unknown", f"reverted changes cannot be named: {error.message}"),))
+        unknown = warning("unknown", f"reverted changes cannot be named: {error.message}")
+        return plan._replace(state_files=files._replace(reverts=(unknown,)))
     pending = _pending_edits(records, resources, adopted)
     session.deadline.extend(time.monotonic() - began_s)
-    plan = plan._replace(adoptions=(*plan.adoptions, *_adoptions(pending, plan.declared)))
+    files = files._replace(adoptions=(*files.adoptions, *_adoptions(pending, files.declared)))
     at_risk = plan.topics_losing_records
     reverted: _Reverted = defaultdict(list)
     deleting: _Reverted = defaultdict(list)
@@ -84,10 +87,9 @@ def with_reverts(plan: Plan, session: Session) -> Plan:
             reverted[record].append(earlier)
             if edit.resource.kind == "topic" and edit.resource.name in at_risk and edit.field in _KEEP_RECORDS:
                 deleting[record].append(earlier)
-    if not reverted:
-        return plan
     refusal = _refusal(deleting, edits, session.target) if deleting and journal.is_shared else None
-    return plan._replace(reverts=(_warning(deleting | reverted, bool(refusal)),), unprompted_refusal=refusal)
+    reverts = (_warning(deleting | reverted, bool(refusal)),) if reverted else ()
+    return plan._replace(state_files=files._replace(reverts=reverts, unprompted_refusal=refusal))
 
 
 def _edits(change: Change) -> Iterator[_Edit]:
@@ -213,3 +215,6 @@ def _refusal(deleting: _Reverted, edits: Sequence[_Edit], target: ClusterTarget)
         "to keep the records, put the cluster's present values into the state files; to delete the records, "
         f"{directly}confirm `state apply` at its prompt in a terminal",
     )
+
+
+STATE_FILES_KIND: Final = ResourceKind("state-files", check_history=with_reverts, after_success=record_adoptions)

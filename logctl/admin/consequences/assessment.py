@@ -15,7 +15,7 @@ from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.executor import naming_bad_arguments
 from logctl.admin.changes.operation import Plan, Risk, Step, Undo
-from logctl.admin.changes.resource_kinds import step_kinds
+from logctl.admin.changes.resource_kinds import plan_kinds
 from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import RuledAction, plugins
@@ -31,7 +31,7 @@ def assess(plan: Plan, session: Session, wants: SnapshotRequest, seen: Snapshot)
     """Return the plan with its effects, risks and warnings in the present cluster. `seen` was just read for `wants`.
     Raises the refusal of a closed gate."""
     forecast = None
-    if any(kind.changes_topics for kind in step_kinds(plan)):
+    if any(kind.changes_topics for kind in plan_kinds(plan)):
         from logctl.admin.consequences.forecast import TopicForecast
         from logctl.admin.consequences.topic_reader import TopicReader
 
@@ -44,7 +44,7 @@ def assess_from(plan: Plan, session: Session, read: Observe, forecast: TopicFore
     outdated = {*plan.assessed_warnings}
     own = dict.fromkeys(warning for warning in plan.warnings if warning not in outdated)
     plan = with_effects(plan._replace(warnings=tuple(own)), read, forecast)
-    for kind in step_kinds(plan):
+    for kind in plan_kinds(plan):
         if kind.check_steps:
             plan = kind.check_steps(plan, session, read)
     return plan._replace(assessed_warnings=tuple(warning for warning in plan.warnings if warning not in own))

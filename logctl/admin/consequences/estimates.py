@@ -33,7 +33,8 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         for consequence in _assessed(assess, plan, session)
         if not warnings_only or consequence.severity is Severity.WARNING
     ]
-    return tuple(sorted((*plan.reverts, *consequences), key=lambda consequence: -consequence.severity))
+    reverts = plan.state_files.reverts if plan.state_files else ()
+    return tuple(sorted((*reverts, *consequences), key=lambda consequence: -consequence.severity))
 
 
 def _assessors(kind: str) -> list[Assessor]:

@@ -34,7 +34,7 @@ def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
     check = QuotaCheck(session, changed, quotas)
     yield from check.obstacles.values()
     shown = list(changed)[:_SHOWN]
-    is_alone = len(changed) == 1 and not plan.is_of_state_files
+    is_alone = len(changed) == 1 and not plan.state_files
     for subject in shown:
         rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=is_alone)
         yield from (row for row in rows if row.fields.get("limit") not in check.ineffective(subject))
@@ -43,7 +43,7 @@ def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield note("more-quotas-changed", f"the plan also changes the quotas of {names}", entities=rest)
     users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
     yield from unknown_users(plan, session, users)
-    traffic = _declared_traffic(check, list(changed)) if plan.is_of_state_files else check.traffic(shown)
+    traffic = _declared_traffic(check, list(changed)) if plan.state_files else check.traffic(shown)
     yield from chain(check.stopped_consumers(), traffic, check.absences(changed))
 
 
@@ -66,7 +66,7 @@ def check_quotas(plan: Plan, session: Session) -> Iterator[Remains]:
         return
     check = QuotaCheck(session, asked, _quotas_after(asked, session))
     yield from map(Remains, check.obstacles.values())
-    absences = check.absences(_changes(plan) if plan.is_of_state_files else asked)
+    absences = check.absences(_changes(plan) if plan.state_files else asked)
     previewed = {entry.kind for entry in plan.consequences or ()}
     for entry in (entry for entry in chain(check.stopped_consumers(), absences) if entry.kind not in previewed):
         if entry.severity is Severity.WARNING:

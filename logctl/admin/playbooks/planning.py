@@ -46,7 +46,7 @@ from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
-from logctl.admin.runner import with_saved_deletions
+from logctl.admin.runner import resolved, with_saved_deletions
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import matches
 
@@ -156,10 +156,7 @@ class PlaybookPlanner:
     def plan(self, operation: Operation | Unresolved, *, validates: bool = False) -> Plan:
         """The plan of one operation after those planned before. `validates`: the cluster checks the plan as in a dry
         run, unless earlier steps can alter the result."""
-        operation.check()
-        if isinstance(operation, Unresolved):
-            operation = operation.resolve(self._session)
-            operation.check()
+        operation = resolved(operation, self._session)
         wants = operation.wants()
         plan = self.projection.assess(operation.plan(self.projection.observe(wants)))
         if validates and not self._unforeseen and not (self._projected and can_affect(self.projection.after, wants)):

@@ -419,7 +419,7 @@ class PlaybookRun:
 
     def _carry_out(self, run: ChangeRun, key: str) -> Events:
         if not run.plan.steps and run.origin.resumes is None:
-            run.record_adoptions()
+            run.conclude()
             self._notes[key] = run.plan.notes
             yield from (PlaybookWarns(key, event.consequence.sentence) for event in check_aims(run.plan, run.session))
             return UNCHANGED

@@ -56,6 +56,11 @@ def discover_in(cluster: Cluster, metadata: Metadata) -> frozenset[str]:
     return topics
 
 
+def may_be_shared(cluster: Cluster) -> bool:
+    """Return whether the metadata so far has shown the team's state, without a request."""
+    return STATE_TOPIC in cluster.topic_ids
+
+
 def forget_discovery(cluster: Cluster) -> None:
     """Make the next `team_topics` ask again, after a topic was created or deleted."""
     _discoveries.pop(cluster, None)

@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, merge_plans
+from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.quotas import quotas
@@ -151,7 +151,7 @@ class ApplyState(NamedTuple):
                 *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
             ),
             wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
-            declared=dict(_declared_values(self.declared)),
+            state_files=StateFiles(dict(_declared_values(self.declared))),
         )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.action import action
+from logctl.admin.changes.action import action, action_facts
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
@@ -16,7 +16,8 @@ from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.publishing import close_work
 from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.mark import is_shared
-from logctl.admin.sharing.topics import PATIENCE_S
+from logctl.admin.sharing.tables import table_of
+from logctl.admin.sharing.topics import OPEN_WORK, PATIENCE_S
 from logctl.admin.unfinished.stopped_work import stopped_work
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
@@ -25,6 +26,9 @@ from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageEr
 def close_settled(session: Session, done: Plan, ended_id: str | None) -> None:
     """Close the settled work, and the plans that the change `done` has replaced. `ended_id`: the plan that the change
     has finished or undone. After a fault, a later change closes the settled work."""
+    stays_open = any(action_facts(step.action).is_temporary for step in done.steps)
+    if session.cluster.is_read_only or not (ended_id or stays_open or table_of(session.cluster, OPEN_WORK).names()):
+        return  # the change has closed itself, and need not read the open work
     with suppress(LogctlError):
         closed, journal = [], journal_to_read(session.cluster)
         for work in stopped_work(session.until(Deadline(PATIENCE_S)), journal):
