@@ -19,6 +19,8 @@ class LogctlError(Exception):
     kafka_name = ""
     kafka_message = ""
     resource_name = ""
+    journal_code = ""
+    """Stored with the error in the audit journal, if a later command must recognise the error."""
     lines: tuple[str, ...] = ()
     """The errors that the message joins, if a terminal is to show each on its own line."""
 

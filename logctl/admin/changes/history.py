@@ -36,10 +36,11 @@ STATES: Final = (DONE, PARTLY, FAILED, UNKNOWN, INTERRUPTED, HANDED_OVER, RUNNIN
 
 class StepRecord(NamedTuple):
     """What became of a step: 'not begun', 'begun' (no answer was written down), 'done', 'partly done', 'failed' or
-    'unknown' (its answer was lost). `errors`: of its resources, and of itself, in sentences."""
+    'unknown' (its answer was lost). `errors`: of its resources, and of itself, in sentences, and their `codes`."""
 
     state: str = "not begun"
     errors: tuple[str, ...] = ()
+    codes: tuple[str, ...] = ()
 
 
 class JournalledPlan:
@@ -217,9 +218,10 @@ class JournalledPlan:
                 del self.steps[later]
 
     def _on_outcome(self, entry: Mapping[str, Any]) -> None:
-        errors = [outcome["error"]["message"] for outcome in entry["outcomes"] if outcome["error"] is not None]
+        errors = [outcome["error"] for outcome in entry["outcomes"] if outcome["error"] is not None]
         some = PARTLY if len(errors) < len(entry["outcomes"]) else FAILED
-        self.steps[int(entry["step"])] = StepRecord(some if errors else DONE, tuple(errors))
+        messages, codes = tuple(error["message"] for error in errors), tuple(filter(None, map(_error_code, errors)))
+        self.steps[int(entry["step"])] = StepRecord(some if errors else DONE, messages, codes)
 
     def _on_lost(self, entry: Mapping[str, Any]) -> None:
         self.steps[int(entry["step"])] = StepRecord(UNKNOWN, (entry["error"]["message"],))
@@ -332,7 +334,7 @@ def read_history(journal: Journal) -> History:
     for entry in journal.entries():
         if entry is not None and entry["event"].startswith(OF_PLAYBOOKS):
             continue
-        if entry is None or not _taken_in(records, entry):
+        if entry is None or not _add_entry(records, entry):
             damaged += 1
     for record in records.values():
         record.running = record.outcome is None and journal.is_running(record.plan_id)
@@ -344,7 +346,12 @@ def read_history(journal: Journal) -> History:
     return History(tuple(records.values()), damaged)
 
 
-def _taken_in(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> bool:
+def _error_code(error: Mapping[str, str]) -> str:
+    """Return the code of a journalled error. Releases up to 0.6.0 stored only the sentence."""
+    return "other-producer" if error["message"].startswith("another producer writes") else error.get("code", "")
+
+
+def _add_entry(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> bool:
     plan_id = entry["id"]
     try:
         if entry["event"] == "planned":

@@ -315,8 +315,9 @@ def _who() -> str:
 
 
 def _error_entry(error: LogctlError) -> dict[str, Any]:
-    failures: Sequence[str] = getattr(error, "failures", ())
-    return {"error": error.kafka_name, "message": error.message, **({"failures": list(failures)} if failures else {})}
+    details = {"failures": list(getattr(error, "failures", ())), "code": error.journal_code}
+    given = {name: value for name, value in details.items() if value}
+    return {"error": error.kafka_name, "message": error.message, **given}
 
 
 def entry_time() -> str:

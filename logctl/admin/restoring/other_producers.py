@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Final
 
 from logctl.client.consuming.batch_reader import Batches, BatchReader
 from logctl.client.consuming.consumer import ConsumeOptions
@@ -15,12 +14,11 @@ from logctl.common.errors import OperationFailed
 from logctl.wire.records import read_header
 from logctl.wire.special_timestamps import LATEST
 
-OTHER_PRODUCER: Final = "another producer writes"
-"""The beginning of the error's message, by which health recognises the error in a journal."""
-
 
 class OtherProducer(OperationFailed):
     """Another producer writes to the topic, so the restore has stopped."""
+
+    journal_code = "other-producer"
 
 
 def producers_between(
@@ -46,7 +44,7 @@ def refuse_records(cluster: Cluster, place: TopicPartition, span: tuple[int, int
     """Raise OtherProducer if there is more than transaction markers between two offsets."""
     if next(producers_between(cluster, place, span, deadline), None) is not None:
         raise OtherProducer(
-            f"{OTHER_PRODUCER} to partition {place[1]} of topic {place[0]}, from offset {span[0]} on",
+            f"another producer writes to partition {place[1]} of topic {place[0]}, from offset {span[0]} on",
             f"stop the producers of the topic (`logctl txn producers --topic {place[0]}` lists the idempotent "
             "producers), or restore into a new topic with --as NAME",
         )

@@ -92,7 +92,7 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
 
 def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
     """Return what this plan says of the topic's restore from a backup."""
-    from logctl.admin.restoring.other_producers import OTHER_PRODUCER
+    from logctl.admin.restoring.other_producers import OtherProducer
 
     command = f"logctl backup restore --topic {name} --replace"
     if record is None:
@@ -103,7 +103,7 @@ def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
             return _KnownRestore(
                 shell_words.from_stored(arguments.get("replace_command", command)),
                 {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]},
-                any(error.startswith(OTHER_PRODUCER) for error in record.step(number).errors),
+                OtherProducer.journal_code in record.step(number).codes,
                 arguments.get("replace", False),
             )
     return _KnownRestore(command)
