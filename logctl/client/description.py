@@ -25,6 +25,8 @@ from logctl.client.vendors import VENDORS, Vendor
 from logctl.client.vendors import Support as Support
 from logctl.client.vendors import Trait as Trait
 
+_OF_LOGCTL: Final = "DescribeCompaction"
+"""Only logctl's brokers list this API, so it also stands for their other traits."""
 _APIS: Final = {
     Trait.ACLS: "CreateAcls",
     Trait.LOG_DIRS: "DescribeLogDirs",
@@ -33,6 +35,10 @@ _APIS: Final = {
     Trait.REASSIGNMENT: "AlterPartitionReassignments",
     Trait.QUOTAS: "AlterClientQuotas",
     Trait.USER_QUOTAS: "AlterClientQuotas",
+    Trait.UNLIMITED_FIRST_BATCH: _OF_LOGCTL,
+    Trait.FIXED_COORDINATOR_TOPICS: _OF_LOGCTL,
+    Trait.SHARE_START_AT_ZERO: _OF_LOGCTL,
+    Trait.FITTED_INTERNAL_FACTORS: _OF_LOGCTL,
 }
 _SENTENCES: Final = {
     Support.OFFERED: "{} offers {}",
@@ -95,6 +101,12 @@ class ClusterDescription(NamedTuple):
         """Return a sentence such as 'this cluster (Redpanda) ignores min.insync.replicas'."""
         name = f"this cluster ({self.vendor.name})" if self.vendor else "this cluster"
         return _SENTENCES[support].format(name, subject)
+
+
+def has_trait(cluster: Cluster, trait: Trait) -> bool:
+    """Return whether the cluster has a trait that its list of APIs alone reveals."""
+    is_kafka_4_4 = trait is Trait.SHARE_START_AT_ZERO and cluster.offers("UnregisterController")
+    return is_kafka_4_4 or cluster.offers(_APIS[trait])
 
 
 def description_of(cluster: Cluster, deadline: Deadline) -> ClusterDescription:

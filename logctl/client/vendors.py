@@ -20,7 +20,7 @@ class Support(Enum):
 
 
 class Trait(Enum):
-    """A behaviour of Apache Kafka that another cluster may lack. The value names the behaviour in a sentence."""
+    """A behaviour that only some clusters have. The value names the behaviour in a sentence."""
 
     VALIDATION = "the flag validate_only"
     TOPIC_CONFIG_VALIDATION = "the flag validate_only for topic settings"
@@ -36,6 +36,10 @@ class Trait(Enum):
     POLICY_CHANGE = "changing the cleanup.policy of an existing topic"
     QUOTAS = "quotas"
     USER_QUOTAS = "quotas for users"
+    UNLIMITED_FIRST_BATCH = "delivering a batch that is larger than a consumer's quota"
+    FIXED_COORDINATOR_TOPICS = "protecting the partition counts of the coordinators' topics"
+    SHARE_START_AT_ZERO = "starting share groups at offset 0 of added partitions"
+    FITTED_INTERNAL_FACTORS = "lowering the default replication factor of internal topics to the cluster's size"
 
 
 class Vendor(NamedTuple):

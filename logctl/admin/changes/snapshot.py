@@ -18,7 +18,7 @@ from logctl.admin.wording import with_letters
 from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.description import Trait, description_of
+from logctl.client.description import Trait, description_of, has_trait
 from logctl.client.names import is_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, PartitionReassignment, refusal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
@@ -185,8 +185,7 @@ class Snapshot(NamedTuple):
     `names` are all topics of the cluster, where they were requested (see `SnapshotRequest.near`). `settings` holds what
     is set on each thing asked for, `states` what the observers saw of `SnapshotRequest.resources`: None where it does
     not exist. `types`: those of all settings that were looked at, by name. `services`: the URLs of each service that
-    was asked, and `service_ids` their identities (service_identity.py). `is_logctl`: the broker that answered is
-    logctl's own."""
+    was asked, and `service_ids` their identities (service_identity.py)."""
 
     cluster_id: str | None = None
     brokers: Mapping[int, ClusterBroker] = MappingProxyType({})
@@ -199,7 +198,7 @@ class Snapshot(NamedTuple):
     uses_zookeeper: bool = False
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
-    is_logctl: bool = False
+    fixes_coordinator_topics: bool = False
     offers_reassignment: bool = True
     hidden: HiddenTopics = HiddenTopics()
 
@@ -304,7 +303,8 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
     seen = seen._replace(offers_reassignment=not description_of(cluster, deadline).fact(Trait.REASSIGNMENT).obstacle)
     if wants.hidden:
         seen = seen._replace(hidden=read_hidden_topics(cluster, topics, deadline))
-    return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
+    are_fixed = has_trait(cluster, Trait.FIXED_COORDINATOR_TOPICS)
+    return seen._replace(uses_zookeeper=cluster.uses_zookeeper, fixes_coordinator_topics=are_fixed)
 
 
 def _topics_and_settings(

@@ -15,6 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import Subject
 from logctl.admin.topics.recent_batches import largest_batches
 from logctl.client.admin.clients import ClientFilter
+from logctl.client.description import Trait, has_trait
 from logctl.security.quotas import IP
 
 _ABSENCES_SHOWN: Final = 3
@@ -87,7 +88,7 @@ class QuotaCheck:
 
     def stopped_consumers(self) -> Iterator[Consequence]:
         """Yield the consumers that a large batch would stop."""
-        if self._cluster.offers("DescribeCompaction"):  # logctl nodes deliver a batch of any size
+        if has_trait(self._cluster, Trait.UNLIMITED_FIRST_BATCH):
             return
         topics = {
             subject: sorted(

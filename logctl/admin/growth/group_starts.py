@@ -38,6 +38,7 @@ from logctl.client.admin.groups import group_operations
 from logctl.client.admin.offsets import alter_offsets
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.description import Trait, has_trait
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
 from logctl.common.system import shell_words
@@ -96,7 +97,7 @@ def _starts_by_itself(session: Session, group: Group) -> bool:
     if group.kind != SHARE:
         is_streams = bool(group.members) and (group.kind == STREAMS or group.assignor == "stream")
         return is_streams or group.name.startswith(group_prefixes())
-    if cluster.offers("DescribeCompaction") or cluster.offers("UnregisterController"):
+    if has_trait(cluster, Trait.SHARE_START_AT_ZERO):
         return True
     with suppress(LogctlError):
         values = group_values(cluster, [group.name], START_SETTING, session.deadline)

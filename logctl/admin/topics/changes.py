@@ -278,7 +278,7 @@ class AddPartitions(NamedTuple):
                 f"as its old and new replicas together ({len(topic.partitions[0].replicas)})",
                 "add the partitions when `logctl reassign status` shows that the move has ended",
             )
-        if snapshot.is_logctl and self.name in _OF_COORDINATORS:
+        if snapshot.fixes_coordinator_topics and self.name in _OF_COORDINATORS:
             raise OperationFailed(
                 f"the partition count of {self.name} cannot be changed: coordinators find the state of a group or a "
                 "transactional id by that count",

@@ -9,6 +9,7 @@ from typing import Final
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import Deadline
+from logctl.client.description import Trait, has_trait
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import TableCursor, UnsuitableTopic, partitions_error, policy_error, table_end
@@ -199,9 +200,9 @@ class TopicCheck:
             except LogctlError as error:
                 self.errors[name] = error
                 continue
-            is_logctl = self._cluster.offers("DescribeCompaction")
+            fits_defaults = has_trait(self._cluster, Trait.FITTED_INTERNAL_FACTORS)
             for setting in settings:
-                is_lowered = is_logctl and setting.source == "default"  # to the size of the cluster
+                is_lowered = fits_defaults and setting.source == "default"  # to the size of the cluster
                 if not is_lowered and int(setting.value or 0) > brokers:
                     message = (
                         f"topic {topic.name} needs {setting.value} brokers to be created, and the cluster has "

@@ -157,7 +157,7 @@ def test_combined_operations_read_what_any_of_them_needs():
 @pytest.mark.parametrize("name", ["__consumer_offsets", "__transaction_state", "__share_group_state"])
 def test_a_topic_of_coordinators_cannot_grow_on_logctl_nodes(name):
     with pytest.raises(OperationFailed, match="coordinators"):
-        AddPartitions(name, 2).plan(snapshot(topic(name))._replace(is_logctl=True))
+        AddPartitions(name, 2).plan(snapshot(topic(name))._replace(fixes_coordinator_topics=True))
 
 
 @pytest.mark.parametrize(("given", "groups"), [(None, "empty"), ("none", "none")])
