@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.history_arguments import Since, Step, Until
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, Throttle, ThrottleOrDefault
-from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
+from logctl.admin.catalogue.read_registry import Poll, Repeat, read
 from logctl.admin.catalogue.topic_arguments import (
     ExcludeInternal,
     MatchingTopics,
@@ -16,6 +16,10 @@ from logctl.admin.catalogue.topic_arguments import (
     StartGroups,
     TopicPatterns,
     TopicRegex,
+)
+from logctl.admin.catalogue.topic_facts import (
+    TOPICS_FACT,
+    USAGE_FACT,
 )
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -30,20 +34,17 @@ from logctl.admin.topics.listing import (
     OF_TOPIC,
     REMOTE_SIZES,
     SIZED,
-    ListedTopic,
     listed_topics,
     size_headline,
     sized,
 )
-from logctl.admin.topics.usage_listing import FEW_TOPICS, TopicUsage
+from logctl.admin.topics.usage_listing import FEW_TOPICS
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
-    from logctl.admin.changes.snapshot import Topic
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.topics import TopicSelection
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
@@ -65,67 +66,7 @@ IdleWatch = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-_LARGE_THRESHOLDS_BYTES = (1000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000)
-
-
-class TopicFacts(TypedDict):
-    name: str
-    internal: Annotated[bool, "whether the topic is internal"]
-    partitions: int
-    replication_factor: int
-    size_bytes: Annotated[int | None, "total size of all replicas of the topic; null if no broker reports a replica"]
-    large: Annotated[bool, "whether the topic exceeds 100 MB, or is among the largest topics of a small cluster"]
-    tiered: Annotated[bool | None, "whether the topic uses tiered storage; null if its settings cannot be read"]
-    local_retention_ms: Annotated[
-        int | None, "how long the topic's records stay on the brokers' disks, in ms; -1: no limit; null if not tiered"
-    ]
-
-
-def _topic_facts(view: ClusterView) -> list[TopicFacts]:
-    sizes: dict[str, int] = {}
-    for directories in view.log_dirs.values():
-        for replica in (replica for one in directories for replica in one.replicas):
-            sizes[replica.topic] = sizes.get(replica.topic, 0) + replica.size_bytes
-    large_bytes = _large_bytes(max((sizes.get(name, 0) for name in view.topics), default=0))
-    return [_facts_of(view, view.topics[name], sizes.get(name), large_bytes) for name in sorted(view.topics)]
-
-
-def _large_bytes(largest_bytes: int) -> int:
-    """Return the size above which a topic is large: the highest threshold below a tenth of the largest topic."""
-    return max((size for size in _LARGE_THRESHOLDS_BYTES if size < largest_bytes / 10), default=0)
-
-
-def _facts_of(view: ClusterView, topic: Topic, size_bytes: int | None, large_bytes: int) -> TopicFacts:
-    tier = view.tiers.get(topic.name)
-    is_unknown = "tiers" in view.unseen or (tier is None and topic.name in view.tiers)
-    return {
-        "name": topic.name,
-        "internal": topic.internal,
-        "partitions": len(topic.partitions),
-        "replication_factor": topic.with_moves(view.moves).replication_factor,
-        "size_bytes": size_bytes,
-        "large": size_bytes is not None and size_bytes > large_bytes,
-        "tiered": None if is_unknown else tier is not None,
-        "local_retention_ms": None if tier is None else tier.local_retention_ms,
-    }
-
-
-_TOPICS_FACT = SnapshotFact("topics", TopicFacts, ("topics", "log_dirs", "tiers", "moves"), _topic_facts)
-
-
-class TopicUsageFacts(TopicUsage):
-    name: str
-    internal: bool
-
-
-def _usage_facts(row: ListedTopic) -> TopicUsageFacts:
-    return {"name": row["name"], "internal": row["internal"], **row["usage"]}
-
-
-_USAGE_FACT = RowsFact("topic_usage", TopicUsageFacts, _usage_facts, reserved=False, arguments={"usage": True})
-
-
-@read(LISTED, example="'order*' -o json\n--idle 30d", fact=[_TOPICS_FACT, _USAGE_FACT])
+@read(LISTED, example="'order*' -o json\n--idle 30d", fact=[TOPICS_FACT, USAGE_FACT])
 def list_(
     session: Session,
     topics: TopicPatterns = (),

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
 from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsFact, SnapshotFact, reads
-from logctl.admin.catalogue.topic import TopicFacts
+from logctl.admin.catalogue.topic_facts import TopicFacts
 from logctl.admin.expressions.expressions import expressions_in
 from logctl.admin.expressions.relevance import relevant_keys
 from logctl.admin.health.checks import CHECKS, parts_of

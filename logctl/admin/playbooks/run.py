@@ -19,7 +19,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.cluster_lock import only_run_on
@@ -38,7 +38,6 @@ from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown, shown_lines
 from logctl.admin.expressions.shapes import shape_of_entries
-from logctl.admin.health.checks import find as findings
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.playbooks.begun_plans import last_plan, taken_up
 from logctl.admin.playbooks.confirmed_work import ConfirmedWork, refuse_unshown
@@ -48,10 +47,8 @@ from logctl.admin.playbooks.events import (
     PlaybookProgress,
     PlaybookRetries,
     PlaybookRollsBack,
-    PlaybookSees,
     PlaybookStepChanged,
     PlaybookTells,
-    PlaybookWaits,
     PlaybookWarns,
 )
 from logctl.admin.playbooks.group_lock import held_by_group
@@ -92,22 +89,18 @@ from logctl.admin.playbooks.runs import (
 )
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
+from logctl.admin.playbooks.waits import pass_gate, pause, wait_for_condition, with_time
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change
 from logctl.admin.wording import counted
-from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import (
     Cancelled,
-    DeadlineExceeded,
     Declined,
     LogctlError,
     OperationFailed,
     PartialFailure,
     StalePlan,
-    Unreachable,
 )
-
-_GATE_PATIENCE_S: Final = 300.0
 
 
 class PlaybookFront(NamedTuple):
@@ -224,16 +217,14 @@ class PlaybookRun:
         }
         self._writes.begin(facts)
 
+    def _now(self, timeout_s: float | None = None) -> Session:
+        return with_time(self._session, timeout_s)
+
     def _whole_record(self) -> PlaybookRecord:
         """The run as the journal has it now."""
         record = self._writes.record.copy()
         record.steps.update(self._step_records)
         return record
-
-    def _now(self, timeout_s: float | None = None) -> Session:
-        """The session with its whole time for the next piece of work; `cancel` ends that too."""
-        timeout_s = self._session.timeout_s if timeout_s is None else timeout_s
-        return self._session._replace(deadline=Deadline(timeout_s, whole=self._session.deadline))
 
     # -- steps ---------------------------------------------------------------------------------------------------------
 
@@ -260,7 +251,8 @@ class PlaybookRun:
             yield self._note(blank._replace(state=SKIPPED, value=value), reason)
             return value
         if isinstance(step.kind, LoopStep):
-            yield from self._pass_gate(step, key)
+            if gate_of(step, has_started=key in self._step_records and self._step_records[key].started):
+                yield from pass_gate(self._session, step, key, waits=self._changed)
             yield from self._loop(step.kind, key, variables)
             self._note(blank._replace(state=DONE, undo=""))
             return None
@@ -297,7 +289,8 @@ class PlaybookRun:
     def _attempts(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         """Pass the gate and do the step, again after each failure while retries are left."""
         while True:
-            yield from self._pass_gate(step, key)
+            if gate_of(step, has_started=key in self._step_records and self._step_records[key].started):
+                yield from pass_gate(self._session, step, key, waits=self._changed)
             try:
                 return (yield from self._act(step, key, variables))
             except LogctlError as error:
@@ -331,33 +324,17 @@ class PlaybookRun:
             inner = variables.inside(loop.variable, item, shape)
             yield from self._steps(loop.steps, prefix, inner)
 
-    def _pass_gate(self, step: PlaybookStep, key: str) -> Events:
-        """Wait until the checks that the step names find nothing; before the first change that is not waited for."""
-        if not gate_of(step, has_started=key in self._step_records and self._step_records[key].started):
-            return
-        patience = self._now(_GATE_PATIENCE_S).deadline
-        backoff = Backoff()
-        while found := findings(self._session.cluster, step.gate, self._now().deadline):
-            problems = "; ".join(f"{one.subject}: {one.sentence}" for one in found)
-            if not self._changed or patience.expired:
-                verb = "run" if step.on_failure == ROLLBACK else "resume"
-                raise Declined(
-                    f"playbook step {key} was not started because a health check failed: {problems}",
-                    f"run `logctl playbook {verb}` when `logctl cluster health` shows that the failed health check "
-                    "passes",
-                )
-            yield PlaybookWaits(key, problems, patience.left_s)
-            backoff.pause(patience)
-
     def _act(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         kind = step.kind
         if isinstance(kind, ChangeStep):
             with playbook_spelling(kind, self._playbook):
                 return (yield from self._change(kind, key, variables))
         if isinstance(kind, CheckStep):
-            return (yield from self._check(variables.with_deadline(kind, self._now()), key, variables))
+            return (
+                yield from wait_for_condition(self._session, variables.with_deadline(kind, self._now()), key, variables)
+            )
         if isinstance(kind, PauseStep):
-            return (yield from self._pause(variables.duration_s(kind.duration, self._now()), key))
+            return (yield from pause(self._session, variables.duration_s(kind.duration, self._now()), key))
         if isinstance(kind, RemoteStep):
             return (yield from self._remote(step, kind, key, variables))
         if isinstance(kind, ApprovalStep):
@@ -437,51 +414,6 @@ class PlaybookRun:
         finally:
             events.close()
         return {"changed": True}
-
-    def _pause(self, duration_s: float, key: str) -> Events:
-        end = self._now(duration_s).deadline
-        while not (end.expired or end.cancelled):
-            yield PlaybookWaits(key, "pausing", end.left_s)
-            end.pause(1.0)
-        if self._session.deadline.cancelled:
-            raise Cancelled("the playbook run was cancelled during a pause")
-
-    def _check(self, kind: CheckStep, key: str, variables: PlaybookVariables) -> Events:
-        patience = self._now(kind.deadline_s).deadline
-        backoff, last_seen = Backoff(), ""
-        while True:
-            started_s = patience.elapsed_s
-            obstacle, seen = self._obstacle(kind, variables, patience)
-            if obstacle is None:
-                return True
-            if self._session.deadline.cancelled:
-                raise Cancelled("the playbook run was cancelled while it waited for a condition")
-            if patience.expired and (kind.query is None or seen is not variables):
-                waited = f" after {kind.deadline_s:g} s" if kind.deadline_s else ""
-                otherwise = "" if kind.otherwise is None else shown(seen.filled(kind.otherwise, self._now()))
-                unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
-                values = f" (last seen: {obstacle})" if obstacle else ""
-                raise OperationFailed(f"{otherwise or unmet}{values}", kind.condition.where)
-            if obstacle and obstacle != last_seen:
-                yield PlaybookSees(key, f"waiting: {obstacle}")
-            last_seen = obstacle
-            yield PlaybookWaits(key, f"waiting for the step's condition `{kind.condition.text}`", patience.left_s)
-            if kind.query is not None:
-                patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
-            backoff.pause(patience)
-
-    def _obstacle(
-        self, kind: CheckStep, variables: PlaybookVariables, patience: Deadline
-    ) -> tuple[str | None, PlaybookVariables]:
-        """Return what keeps the condition from holding, or None, and the variables that were read. A step with a
-        deadline also waits for a cluster that does not answer."""
-        try:
-            seen = variables.with_rows(kind, self._now())
-            return seen.obstacle(kind, self._now()), seen
-        except (Unreachable, DeadlineExceeded):
-            if not kind.deadline_s or (kind.query is not None and patience.expired):
-                raise
-            return "no complete answer from the cluster", variables
 
     def _remote(self, step: PlaybookStep, kind: RemoteStep, key: str, variables: PlaybookVariables) -> Events:
         hosts, arguments = variables.filled([kind.hosts, kind.arguments], self._now(), reveals=True)
