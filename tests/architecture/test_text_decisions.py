@@ -46,7 +46,7 @@ FOREIGN_TEXT = {
 """The functions that read the text of another program or library."""
 STORED_TEXT = {
     "admin/changes/history.py:_error_code": "an error that an earlier release has journalled",
-    "admin/changes/plan_files.py:state_file_owners": "the owners of state files, which a stored plan has only in its title",
+    "admin/changes/plan_files.py:state_file_owners": "the owners, which a stored plan has only in its title",
     "admin/history_filter.py:_authors": "the author of a journal entry, with the caller of sudo",
     "admin/state/lint.py:_finding": "the FILE:LINE with which every reader of files begins its errors",
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",

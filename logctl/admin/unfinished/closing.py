@@ -18,7 +18,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.sharing.mark import is_shared
 from logctl.admin.sharing.tables import table_of
 from logctl.admin.sharing.topics import OPEN_WORK, PATIENCE_S
-from logctl.admin.unfinished.stopped_work import stopped_work
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 
@@ -29,6 +28,8 @@ def close_settled(session: Session, done: Plan, ended_id: str | None) -> None:
     stays_open = any(action_facts(step.action).is_temporary for step in done.steps)
     if session.cluster.is_read_only or not (ended_id or stays_open or table_of(session.cluster, OPEN_WORK).names()):
         return  # the change has closed itself, and need not read the open work
+    from logctl.admin.unfinished.stopped_work import stopped_work
+
     with suppress(LogctlError):
         closed, journal = [], journal_to_read(session.cluster)
         for work in stopped_work(session.until(Deadline(PATIENCE_S)), journal):
@@ -63,6 +64,8 @@ class CloseWork(NamedTuple):
 
     def resolve(self, session: Session) -> ReadyPlan:
         """Raises UsageError unless the id names one piece of open work, and Declined while that work runs."""
+        from logctl.admin.unfinished.stopped_work import stopped_work
+
         if not is_shared(session.cluster):
             hint = "this machine's journal needs no closing; `logctl audit list --state interrupted` lists its changes"
             raise UsageError("this cluster keeps no shared journal, so it has no unfinished work to close", hint)

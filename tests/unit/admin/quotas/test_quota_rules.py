@@ -6,7 +6,7 @@ import pytest
 from support.fakes.assessed import assessed, judged
 from support.fakes.fixed_results import fix_results
 
-from logctl.admin.changes.operation import STATE_FILES_TITLE, Risk
+from logctl.admin.changes.operation import Risk, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.clients.survey import ClientSurvey, SeenClient
 from logctl.admin.consequences import quota_check, quotas
@@ -87,7 +87,7 @@ def test_a_misleading_name_is_a_warning_unless_limits_are_only_removed(name):
 def assess(monkeypatch):
     """Return the kinds in the preview and in the final check. Ann's app writes 2,000 B/s, and reads large batches."""
 
-    def assess(wanted, stored=None, unmeasured=(), is_logctl=False, title="import"):
+    def assess(wanted, stored=None, unmeasured=(), is_logctl=False, files=None):
         stored = stored or {}
         fix_results(monkeypatch, quotas, list_quotas=[Quota(*item) for item in stored.items()], unknown_users=[])
         fix_results(
@@ -102,7 +102,9 @@ def assess(monkeypatch):
         cluster = Mock(refresh=lambda _: Mock(brokers=[1, 2]), offers=lambda _: is_logctl, by_leader=lambda p: {1: p})
         plan, session = ImportQuotas(tuple(wanted.items())).plan(seen(stored)), Mock(cluster=cluster)
         remains = {event.consequence.kind for event in quotas.check_quotas(plan, session)}
-        return {row.kind: row.severity.name for row in quotas.of_quotas(plan._replace(title=title), session)}, remains
+        return {
+            row.kind: row.severity.name for row in quotas.of_quotas(plan._replace(state_files=files), session)
+        }, remains
 
     return assess
 
@@ -181,5 +183,5 @@ def test_the_advised_rate_is_for_the_largest_blocked_batch():
 
 
 def test_state_files_warn_of_a_slowed_client(assess):
-    preview, _ = assess({APP: {WRITE: 1999}}, title=STATE_FILES_TITLE)
+    preview, _ = assess({APP: {WRITE: 1999}}, files=StateFiles())
     assert preview["quota-slows"] == "WARNING"
