@@ -383,7 +383,7 @@ def add_partitions(
 
     A key may then map to another partition, and partitions cannot be removed again.
     """
-    from logctl.admin.topics.changes import AddPartitions
+    from logctl.admin.topics.growth import AddPartitions
     from logctl.admin.topics.partitions import parse_assignment
 
     return AddPartitions(topic, total, parse_assignment(replica_assignment))

@@ -37,6 +37,8 @@ class ResourceKind(NamedTuple):
     """The command that shows such a resource."""
     consequences: tuple[Assessor, ...] = ()
     """Compute what follows from a change of such resources."""
+    has_wide_consequences: bool = False
+    """The consequences need several nouns, so `effects/estimators.py` lists them."""
     preview_table: Callable[[Plan], PreviewTable] | None = None
     """Makes a table of a plan with steps of this kind, where the states do not suffice."""
     changes_topics: bool = False
@@ -94,14 +96,14 @@ _KAFKA: Final = {
     "setting-names": "logctl.admin.configs.setting_names",
     "group": "logctl.admin.groups.kinds",
     "member": "logctl.admin.groups.kinds",
-    "compaction": "logctl.admin.kinds.compaction",
-    "config": "logctl.admin.kinds.config",
-    "feature": "logctl.admin.kinds.feature",
-    "log": "logctl.admin.kinds.log",
-    "partition": "logctl.admin.kinds.partition",
-    "quota": "logctl.admin.kinds.quota",
-    "tier": "logctl.admin.kinds.tier",
-    "topic": "logctl.admin.kinds.topic",
+    "compaction": "logctl.admin.compaction.compaction",
+    "config": "logctl.admin.configs.changes",
+    "feature": "logctl.admin.nodes.features",
+    "log": "logctl.admin.topics.delete_records",
+    "partition": "logctl.admin.topics.elections",
+    "quota": "logctl.admin.consequences.quotas",
+    "tier": "logctl.admin.tier.settings",
+    "topic": "logctl.admin.topics.kinds",
     "move-facts": "logctl.admin.kinds.move_facts",
     "replicas": "logctl.admin.moves.kinds",
     "replica-dir": "logctl.admin.moves.kinds",

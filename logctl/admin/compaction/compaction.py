@@ -18,6 +18,7 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.compaction.cleaner_settings import (
@@ -32,6 +33,7 @@ from logctl.admin.compaction.cleaner_settings import (
     operator_settings,
     partitions_left,
     refuse_running,
+    restore,
     trigger_by_settings,
     trigger_support,
     triggered,
@@ -451,3 +453,12 @@ def _until_clean(
         sentence = f"partition {place_text((topic, number))} on broker {broker} was not compacted {deadline.limit}"
         hint = f"compaction continues on the broker; run `logctl compact status {topic}` to check it"
         outcomes[compaction_of(topic)] = OperationFailed(sentence, hint)
+
+
+COMPACTION_KIND: Final = ResourceKind(
+    "compaction",
+    actions=(trigger, trigger_by_settings, restore),
+    observe=observe_compaction,
+    has_wide_consequences=True,
+    temporary_settings=TEMPORARY,
+)

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.effects import setting_effects
 from logctl.admin.configs.listing import LIST_HINT
@@ -364,3 +365,11 @@ def _altered(name: str, value: Any) -> tuple[int, str | None]:
             f"do not apply the saved plan: run the original command again, and give {name} in that command",
         )
     return SET, value
+
+
+CONFIG_KIND: Final = ResourceKind(
+    "config",
+    actions=(change_settings,),
+    changes_topics=True,
+    has_wide_consequences=True,
+)

@@ -39,7 +39,12 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
 
 def _assessors(kind: str) -> list[Assessor]:
     added = hooks(lambda plugin: plugin.consequences.get(kind, ""), AddedConsequences)
-    return [*resource_kind(kind).consequences, *(service.assess for service in added)]
+    own = resource_kind(kind).consequences
+    if resource_kind(kind).has_wide_consequences:
+        from logctl.admin.consequences.estimators import ESTIMATORS
+
+        own = ESTIMATORS[kind]
+    return [*own, *(service.assess for service in added)]
 
 
 def _assessed(assess: Assessor, plan: Plan, session: Session) -> Iterator[Consequence]:

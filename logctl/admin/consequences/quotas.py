@@ -10,10 +10,20 @@ from logctl.admin.acls.principals import unknown_users
 from logctl.admin.changes.consequence import Consequence, Severity, note, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.consequences.quota_check import QuotaCheck
 from logctl.admin.consequences.quota_reach import UNNAMED, QuotaLimits
 from logctl.admin.contexts.session import Session
-from logctl.admin.quotas.quotas import LIMITS, Subject, in_order, limit_text, list_quotas, subject_from
+from logctl.admin.quotas.quotas import (
+    LIMITS,
+    Subject,
+    change_quota,
+    in_order,
+    limit_text,
+    list_quotas,
+    observe_quotas,
+    subject_from,
+)
 from logctl.admin.wording import counted, listed, with_letters
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 
@@ -178,3 +188,13 @@ def _of_all_producers(subject: Subject) -> Consequence:
         f"to lift the limit: logctl quota unset producer_byte_rate {flags}",
         entity=str(subject),
     )
+
+
+QUOTA_KIND: Final = ResourceKind(
+    "quota",
+    actions=(change_quota,),
+    observe=observe_quotas,
+    consequences=(of_quotas,),
+    check_aim=check_quotas,
+    shown_by="quota list",
+)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.cluster import update_feature_levels
@@ -294,3 +295,12 @@ def update_features(session: Session, arguments: UpdateArguments, dry: bool) -> 
         session.cluster, arguments["levels"], arguments["how"], session.deadline, validate_only=dry
     )
     return {Resource("feature", name): error for name, error in refusals.items()}
+
+
+FEATURE_KIND: Final = ResourceKind(
+    "feature",
+    actions=(update_features,),
+    observe=observe_features,
+    has_wide_consequences=True,
+    shown_by="cluster features",
+)

@@ -16,7 +16,8 @@ from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_undeclared
 from logctl.admin.state.replication import has_other_factor
-from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics
+from logctl.admin.topics.changes import CreateTopic, DeleteTopics
+from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity

@@ -19,10 +19,7 @@ from logctl.admin.compaction.cleaner_settings import (
 )
 from logctl.admin.compaction.compaction import TriggerArguments, TriggerCompaction, trigger
 from logctl.admin.configs.changes import Append, ChangeSettings, ConfigArguments, Edit, Subtract, change_settings
-from logctl.admin.growth.actions import grow
 from logctl.admin.topics.changes import (
-    AddPartitions,
-    AddPartitionsArguments,
     CombinedOperation,
     CreateTopic,
     CreateTopicArguments,
@@ -33,6 +30,7 @@ from logctl.admin.topics.changes import (
 )
 from logctl.admin.topics.delete_records import Trim, TrimArguments, trim, with_policy
 from logctl.admin.topics.elections import Elect, ElectArguments, ElectionType, elect
+from logctl.admin.topics.growth import AddPartitions, AddPartitionsArguments, grow
 from logctl.admin.topics.trim_policy import OpenTrim, OwnSettings, PolicyArguments, restore_policy
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity

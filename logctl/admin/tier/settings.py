@@ -99,3 +99,13 @@ def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcom
 
 
 TIER_STORES_KIND: Final = ResourceKind("tier-stores", observe=observe_stores)
+
+
+TIER_KIND: Final = ResourceKind(
+    "tier",
+    actions=(configure,),
+    observe=observe_tiers,
+    changes_topics=True,
+    has_wide_consequences=True,
+    shown_by="tier status",
+)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Operation, Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.changes import ChangeSettings
-from logctl.admin.topics.changes import AddPartitions
+from logctl.admin.topics.growth import AddPartitions
 from logctl.client.admin.configs import Entity
 from logctl.client.names import check_name
 from logctl.common.errors import UsageError

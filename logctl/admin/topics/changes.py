@@ -1,10 +1,10 @@
-"""Changing topics: create, grow and delete, as operations and as the actions of their steps."""
+"""Changing topics: create and delete, as operations and as the actions of their steps."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, NotRequired, TypedDict
+from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import same_value
@@ -23,7 +23,6 @@ from logctl.client.admin.topics import (
     PENDING_HINT,
     ExistsAfterRepeat,
     TopicCreation,
-    create_partitions,
     create_topics,
     delete_topic_by_id,
     pending_deletions,
@@ -31,7 +30,7 @@ from logctl.client.admin.topics import (
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
-from logctl.common.errors import AlreadyExists, Declined, LogctlError, OperationFailed, StalePlan, UsageError
+from logctl.common.errors import AlreadyExists, Declined, LogctlError, StalePlan, UsageError
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire.primitives import ZERO_UUID, uuid_from_text
 
@@ -50,14 +49,6 @@ class CreateTopicArguments(TopicArguments):
     replication_factor: int | None
     configs: Mapping[str, str]
     assignment: list[list[int]]
-
-
-class AddPartitionsArguments(TopicArguments):
-    total: int
-    assignment: list[list[int]]
-    first: NotRequired[int]
-    """The number of the first new partition."""
-    start_groups: NotRequired[str]
 
 
 # -- several at once -------------------------------------------------------------------------------------------------
@@ -216,124 +207,6 @@ def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outc
     if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
         error.hint = PENDING_HINT
     return {Resource("topic", name): error}
-
-
-# -- growing ---------------------------------------------------------------------------------------------------------
-
-
-_OF_COORDINATORS: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state")
-_LOST_BY_GROWTH: Final = {
-    "__consumer_offsets": (
-        "if partitions are added to __consumer_offsets, most groups lose their committed offsets, because group ids "
-        "map to other partitions"
-    ),
-    "__transaction_state": (
-        "if partitions are added to __transaction_state, most open transactions cannot be committed any more, "
-        "new producers do not fence existing ones with the same transactional id"
-    ),
-    "__share_group_state": (
-        "if partitions are added to __share_group_state, most share groups lose their start offsets and "
-        "acknowledgements, because their state is looked up in other partitions"
-    ),
-    METADATA_TOPIC: (
-        f"if partitions are added to {METADATA_TOPIC}, most remote segments become unreadable, because their metadata "
-        "is looked up in other partitions"
-    ),
-}
-
-
-class AddPartitions(NamedTuple):
-    """Give a topic more partitions: `total` is their number afterwards. `assignment` lists the replicas of each new
-    one. `start_groups`: the topic's groups that get offset 0 in the new partitions: 'empty', 'all' or 'none'."""
-
-    name: str
-    total: int
-    assignment: tuple[tuple[int, ...], ...] = ()
-    start_groups: str = "empty"
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest((self.name,), near=True)
-
-    def check(self) -> None:
-        """Check the arguments without a request to the cluster. Raises UsageError."""
-        check_name(self.name)
-        if self.total < 1:
-            raise UsageError(f"the number of partitions must be 1 or more, not {self.total}")
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        self.check()
-        snapshot.raise_failure(self.name)
-        topic = snapshot.topics.get(self.name)
-        if topic is None:
-            raise unknown_topics([self.name], snapshot.names)
-        title = f"add partitions to topic {self.name}"
-        have = len(topic.partitions)
-        if have == self.total:
-            note = f"topic {self.name} already has {counted(have, 'partition')}"
-            return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
-        self._check_growth(have)
-        if (topic.leaving or {}).get(0):
-            raise OperationFailed(
-                f"partition {self.name}:0 is being moved, and brokers would give each new partition as many replicas "
-                f"as its old and new replicas together ({len(topic.partitions[0].replicas)})",
-                "add the partitions when `logctl reassign status` shows that the move has ended",
-            )
-        if snapshot.fixes_coordinator_topics and self.name in _OF_COORDINATORS:
-            raise OperationFailed(
-                f"the partition count of {self.name} cannot be changed: coordinators find the state of a group or a "
-                "transactional id by that count",
-                "to spread the coordinators over more brokers, move partitions with `logctl reassign move`",
-            )
-        there = Resource("topic", self.name)
-        change = Change(there, {"partitions": have}, {"partitions": self.total})
-        sentence = f"add {counted(self.total - have, 'partition')} to topic {self.name}, which has {have}"
-        arguments = AddPartitionsArguments(
-            name=self.name,
-            total=self.total,
-            assignment=[*map(list, self.assignment)],
-            first=have,
-            start_groups=self.start_groups,
-        )
-        # The action is `grow` in growth/actions.py, a higher layer, which calls `add_partitions`.
-        step = Step("topic.add_partitions", sentence, arguments, about=(there,))
-        return Plan(
-            title,
-            changes=(change,),
-            steps=(step,),
-            cluster_id=snapshot.cluster_id,
-            wants=SnapshotRequest((self.name,)),
-        )
-
-    def _check_growth(self, have: int) -> None:
-        if have > self.total:
-            raise OperationFailed(
-                f"topic {self.name} has {have} partitions, and the partition count cannot be reduced",
-                f"give a partition count above {have}, or create a new topic with fewer partitions",
-            )
-        if self.assignment and len(self.assignment) != self.total - have:
-            raise UsageError(
-                f"--replica-assignment covers {counted(len(self.assignment), 'partition')}, but the "
-                f"number of new partitions is {self.total - have}"
-            )
-
-
-def growth_effects(arguments: AddPartitionsArguments, context: StepContext) -> Iterator[Effect]:
-    """Yield what more partitions mean for the topic's keys."""
-    name = arguments["name"]
-    remapped = (
-        f"after partitions are added to topic {name}, new records may go to a different partition than earlier records "
-        "with the same key"
-    )
-    warning = f"{_LOST_BY_GROWTH.get(name, remapped)}, and partitions cannot be removed"
-    yield Effect(Risk.DESTRUCTIVE if name in _LOST_BY_GROWTH else Risk.DISRUPTIVE, warning, Resource("topic", name))
-
-
-def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: bool) -> dict[Any, Any]:
-    """Add the partitions of an AddPartitions step. `dry`: the broker validates only."""
-    name, assignment = arguments["name"], arguments["assignment"]
-    totals = {name: arguments["total"]}
-    failures = create_partitions(session.cluster, totals, session.deadline, assignment=assignment, validate_only=dry)
-    return {Resource("topic", name): failures.get(name)}
 
 
 # -- deleting --------------------------------------------------------------------------------------------------------

@@ -21,6 +21,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_reading
@@ -34,6 +35,7 @@ from logctl.admin.topics.trim_policy import (
     check_policy_change,
     compacted_topics,
     deletion_allowed,
+    restore_policy,
     restoring_step,
 )
 from logctl.admin.wording import counted, listed
@@ -382,3 +384,12 @@ def _delete_under_new_policy(
         backoff.pause(wait)
         outcomes |= delete_records(session.cluster, {place: before[place] for place in refused}, session.deadline)
     return outcomes
+
+
+LOG_KIND: Final = ResourceKind(
+    "log",
+    actions=(trim, restore_policy),
+    observe=observe_logs,
+    has_wide_consequences=True,
+    shown_by="partition list",
+)

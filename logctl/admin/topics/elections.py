@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import (
     ObservedStates,
     Partition,
@@ -254,3 +255,12 @@ _HINTS: Final = {
     "PREFERRED_LEADER_NOT_AVAILABLE": _IN_SYNC,
     "ELIGIBLE_LEADERS_NOT_AVAILABLE": "start a broker that has a replica of the partition, and try again",
 }
+
+
+PARTITION_KIND: Final = ResourceKind(
+    "partition",
+    actions=(elect,),
+    observe=observe_partitions,
+    has_wide_consequences=True,
+    shown_by="partition list",
+)

@@ -14,7 +14,8 @@ from logctl.admin.changes.events import Verified
 from logctl.admin.changes.executor import execute
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.runner import run_health_checks
-from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, delete
+from logctl.admin.topics.changes import CreateTopic, DeleteTopics, delete
+from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.users import tokens
 from logctl.client.admin.tokens import set_token_expiry
 from logctl.client.connection.client import Client, parse_addresses

@@ -17,7 +17,7 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.configs.changes import Append, ChangeSettings, Subtract, _altered, change_settings
 from logctl.admin.configs.diff import differences
 from logctl.admin.configs.setting_names import OF_BROKERS
-from logctl.admin.topics.changes import AddPartitions
+from logctl.admin.topics.growth import AddPartitions
 from logctl.client.admin.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline

@@ -11,8 +11,9 @@ from support.fakes.assessed import judged
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.topics.alter import AlterTopic
-from logctl.admin.topics.changes import AddPartitions, CombinedOperation, CreateTopic, DeleteTopics
+from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.clone import CloneTopic, Definition
+from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.topics.topics import TopicSelection, selection_of
 from logctl.client.admin.configs import Config, Entity
 from logctl.common.errors import Declined, OperationFailed, UsageError

@@ -12,8 +12,9 @@ from unit.admin.topics.test_trim_plans import snapshot as logs
 
 from logctl.admin.consequences import deletions, retention, service_topics
 from logctl.admin.consequences.readers import Unread
-from logctl.admin.topics.changes import AddPartitions, DeleteTopics
+from logctl.admin.topics.changes import DeleteTopics
 from logctl.admin.topics.delete_records import Trim
+from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.topics.streams_ownership import CHANGELOG
 from logctl.admin.topics.unread import UnreadCount
 from logctl.client.positions import Range

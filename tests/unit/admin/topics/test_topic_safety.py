@@ -6,7 +6,7 @@ from support.fakes.assessed import judged
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.compaction.cleaner_settings import LogSizes, OpenTrigger, operator_settings, refuse_running
-from logctl.admin.topics.changes import AddPartitions
+from logctl.admin.topics.growth import AddPartitions
 from logctl.common.errors import Declined, OperationFailed
 
 

@@ -1,0 +1,17 @@
+"""Declares what plans can observe and do for topics."""
+
+from typing import Final
+
+from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.admin.topics.changes import create, delete
+from logctl.admin.topics.growth import grow
+from logctl.admin.topics.recreation import check_deleted_topics
+
+TOPIC_KIND: Final = ResourceKind(
+    "topic",
+    actions=(create, grow, delete),
+    changes_topics=True,
+    has_wide_consequences=True,
+    check_aim=check_deleted_topics,
+    shown_by="topic describe",
+)
