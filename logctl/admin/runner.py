@@ -24,6 +24,7 @@ from logctl.admin.changes.guard import (
     Facts,
     GuardDecision,
     GuardVerdict,
+    RulesCheck,
     rule,
     rules_refusal,
 )
@@ -59,6 +60,7 @@ from logctl.common.errors import (
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.rules.rules_file import SiteRules
 
 
 class Confirmation(NamedTuple):
@@ -413,13 +415,25 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
     known = facts(session.guard, session.context, session.expected_cluster_id, answer)
-    return rule(plan, known._replace(rules=rules_check(session, plan)))
+    return rule(plan, known._replace(rules=_checked_rules(session, plan)))
 
 
 def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:
     """Raise Declined if the site's rules would refuse the plan. This is the part of the guard that a dry run has."""
-    if plan.steps and (refusal := rules_refusal(plan, rules_check(session, plan))):
+    if plan.steps and (refusal := rules_refusal(plan, _checked_rules(session, plan))):
         refuse(refusal, override_hint)
+
+
+def _checked_rules(session: Session, plan: Plan) -> RulesCheck:
+    # The session's time may have run out while the operator read the preview.
+    session = session.until(Deadline(session.timeout_s, whole=session.deadline))
+
+    def judge(rules: SiteRules) -> list[str]:
+        from logctl.admin.rules.violations import broken_rules
+
+        return broken_rules(rules, plan, session)
+
+    return rules_check(session, plan, judge)
 
 
 def _changes_named_service(session: Session, plan: Plan) -> bool:

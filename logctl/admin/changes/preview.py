@@ -182,7 +182,7 @@ def note_sentences(plan: Plan) -> list[str]:
 
 def verdict_of(plan: Plan) -> str:
     """Return 'disruptive, can be undone'. A safe plan has only the second part."""
-    from logctl.admin.changes.undo import irreversible_steps, loses_data
+    from logctl.admin.changes.reversibility import irreversible_steps, loses_data
 
     final = irreversible_steps(plan)
     if len(final) == len(plan.steps):

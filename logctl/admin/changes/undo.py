@@ -7,7 +7,7 @@ since by others is not touched, nor is a topic that was deleted and made again u
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.action import action_facts
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
@@ -24,6 +24,10 @@ from logctl.admin.changes.operation import (
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import kind_of_action, resource_kind
+from logctl.admin.changes.reversibility import (
+    nodes_gone,
+    undo_obstacle,
+)
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.changes.state_check import (
     ChangeState,
@@ -37,7 +41,6 @@ from logctl.admin.changes.tier_undo import without_lower_retention
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.plugins import hooks
 from logctl.common.errors import OperationFailed, StalePlan
-from logctl.security.secrets import concealed
 
 
 class UndoPlan(NamedTuple):
@@ -91,8 +94,8 @@ class UndoPlan(NamedTuple):
         sent = [number for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
         there = self._resources_to_undo(plan, sent, snapshot)
         steps = [plan.steps[number] for number in reversed(sent) if there.intersection(about(plan, plan.steps[number]))]
-        gone = _nodes_gone(steps)
-        hopeless = [(step, reason) for step in steps if (reason := _undo_obstacle(step, gone))]
+        gone = nodes_gone(steps)
+        hopeless = [(step, reason) for step in steps if (reason := undo_obstacle(step, gone))]
         lost = {resource for step, _ in hopeless for resource in about(plan, step)}
         kept = [step for step in steps if not lost.intersection(about(plan, step))]
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
@@ -187,53 +190,6 @@ def _may_have_effect(step: Step, record: StepRecord) -> bool:
     if record.state == FAILED:
         return kind_of_action(step.action).applies_despite_failure and step.undo is not None
     return record.state != "not begun"
-
-
-def has_undo(plan: Plan) -> bool:
-    """Return whether anything that the plan does can be taken back, as far as the plan itself shows."""
-    return len(irreversible_steps(plan)) < len(plan.steps)
-
-
-def loses_data(plan: Plan) -> bool:
-    """Return whether a step deletes data that its undo does not bring back."""
-    deleting = (step for step in plan.steps if step.risk is Risk.DESTRUCTIVE)
-    return not all(kind_of_action((step.undo or step).action).undo_restores_data for step in deleting)
-
-
-def irreversible_steps(plan: Plan) -> list[Step]:
-    """Return the steps that an undo will not take back."""
-    gone = _nodes_gone(plan.steps)
-    return [step for step in plan.steps if _undo_obstacle(step, gone)]
-
-
-_LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside", "unit.disable")
-
-
-def _nodes_gone(steps: Iterable[Step]) -> set[int]:
-    """Return the nodes that the steps have taken out of the cluster for good."""
-    return {int(step.arguments["node_id"]) for step in steps if step.action in _LEAVING}
-
-
-def _nodes_needed(undo: Undo) -> set[int]:
-    """Return the nodes that have to be there for the undo: to get a vote, or replicas."""
-    if undo.action == "replicas.move":
-        return {broker for _, _, brokers in undo.arguments["partitions"] for broker in brokers}
-    return {int(undo.arguments["node_id"])} if undo.action == "voter.add" else set()
-
-
-def _undo_obstacle(step: Step, gone: set[int]) -> str:
-    """Return why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
-    if step.undo is None:
-        return "this step of the plan is irreversible"
-    if missing := sorted(gone & _nodes_needed(step.undo)):
-        ids = ", ".join(map(str, missing))
-        return (
-            f"reversing this step of the plan needs node {ids}, which has left the cluster"
-            if len(missing) == 1
-            else f"reversing this step of the plan needs nodes {ids}, which have left the cluster"
-        )
-    is_lost = secrets_missing(concealed(step.undo.arguments))
-    return "the value to restore is a secret, which is not kept in the audit journal" if is_lost else ""
 
 
 def _in_present_order(step: Step, snapshot: Snapshot) -> Step:

@@ -16,21 +16,24 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final, NamedTuple
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.events import Remains
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.guard import rules_refusal
+from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.registry import find
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.consequences.readers import GroupPositions, groups_text
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.changes import group_states
+from logctl.admin.groups.changes import group_states, set_offsets
 from logctl.admin.groups.committed import key
 from logctl.admin.groups.groups import unknown_group
-from logctl.admin.groups.operations import moving
 from logctl.admin.groups.whole_topics import START_SETTING
 from logctl.admin.plugins import group_prefixes
-from logctl.admin.runner import check_rules
+from logctl.admin.rules.plan_check import rules_check
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS, Group
@@ -40,9 +43,12 @@ from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.description import Trait, has_trait
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
-from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.common.system import shell_words
 from logctl.security.acl import AclOperation
+
+if TYPE_CHECKING:
+    from logctl.admin.rules.rules_file import SiteRules
 
 _TRANSACTIONAL_PREFIX: Final = "logctl-offsets-"
 _TRANSACTION_TIMEOUT_MS: Final = 10_000
@@ -111,12 +117,16 @@ def _obstacle(session: Session, growth: TopicGrowth, group: Group) -> str:
         return "no offsets are set"
     if group.members and (growth.start_groups != "all" or group.kind == SHARE):
         return "running share group" if group.kind == SHARE else "running"
-    change, step = moving(group.name, {"type": group.kind, "state": group.state, "offsets": {}}, growth.offsets, "")
-    try:
-        check_rules(session.overriding(None), Plan("", (change,), (step,), cluster_id=session.cluster.cluster_id))
-    except Declined:
+    plan = Plan("", steps=(Step(set_offsets.name, "", {}),), cluster_id=session.cluster.cluster_id)
+    if rules_refusal(plan, rules_check(session.overriding(None), plan, partial(_protections, group.name))):
         return "protected by the site's rules"
     return "" if _may_commit(session, group.name, growth.topic) else "this user lacks Read on the group or the topic"
+
+
+def _protections(group: str, rules: SiteRules) -> Iterator[str]:
+    from logctl.admin.rules.rules_file import broken_protections
+
+    return broken_protections(rules, [Effect(resource=Resource("group", group))])
 
 
 def _may_commit(session: Session, group: str, topic: str) -> bool:

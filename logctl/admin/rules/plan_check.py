@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -10,19 +11,18 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, ruling_contexts
 from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
-from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.rules.rules_file import SiteRules
 
 _CLIENT_ACTIONS: Final = ("record.", "group.read")
+Judge = Callable[["SiteRules"], Iterable[str]]
+"""Returns a sentence for each of these rules that the plan breaks."""
 
 
-def rules_check(session: Session, plan: Plan) -> RulesCheck:
+def rules_check(session: Session, plan: Plan, judge: Judge) -> RulesCheck:
     """Check the plan against the rules as they are now, and warn of overridden rules."""
-    # The session's time may have run out while the operator read the preview.
-    session = session.until(Deadline(session.timeout_s, whole=session.deadline))
     broken: list[str] = []
     for context in ruling_contexts(session, plan.cluster_id):
         from logctl.admin.rules.rules_file import read_rules
@@ -32,11 +32,11 @@ def rules_check(session: Session, plan: Plan) -> RulesCheck:
         except UsageError as error:
             message = f"the rules of context {context.name} cannot be used: {error.message}"
             return RulesCheck(fault=UsageError(message, error.hint))
-        broken += _broken(rules, plan, session)
+        broken += judge(rules)
     if plan.services and not session.cluster.cluster_id:
         _ask_named_cluster(session)
     if plan.cluster_id or session.cluster.cluster_id:
-        broken += _of_cluster(session, plan) if _reaches_broker(session, plan) else _of_copy(session, plan)
+        broken += _of_cluster(session, plan, judge) if _reaches_broker(session, plan) else _of_copy(plan, judge)
     checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
     if checked.broken and checked.override:
         session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
@@ -56,7 +56,7 @@ def _reaches_broker(session: Session, plan: Plan) -> bool:
     return not plan.wants.needs_no_broker or bool(plan.services and session.cluster.cluster_id)
 
 
-def _of_cluster(session: Session, plan: Plan) -> list[str]:
+def _of_cluster(session: Session, plan: Plan, judge: Judge) -> list[str]:
     """Return the broken rules of the cluster. Unknown rules count as broken, except for their replacement and for
     producing and consuming, which have no override."""
     if not has_rules_topic(session):
@@ -73,7 +73,7 @@ def _of_cluster(session: Session, plan: Plan) -> list[str]:
             session.cluster.warn_operator(unknown.message)
             return []
         return [] if any(step.action == "rules.set" for step in plan.steps) else [unknown.message]
-    return _broken(rules, plan, session)
+    return list(judge(rules)) if rules else []
 
 
 def _ends_rules_and_journal(plan: Plan) -> bool:
@@ -81,15 +81,9 @@ def _ends_rules_and_journal(plan: Plan) -> bool:
     return deleted >= {RULES_TOPIC, JOURNAL_TOPIC}
 
 
-def _of_copy(session: Session, plan: Plan) -> list[str]:
+def _of_copy(plan: Plan, judge: Judge) -> list[str]:
     if not has_rules_copy(plan.cluster_id):
         return []
     from logctl.admin.rules.published import last_read_rules
 
-    return _broken(last_read_rules(plan.cluster_id), plan, session)
-
-
-def _broken(rules: SiteRules | None, plan: Plan, session: Session) -> list[str]:
-    from logctl.admin.rules.violations import broken_rules
-
-    return broken_rules(rules, plan, session) if rules else []
+    return list(judge(rules)) if (rules := last_read_rules(plan.cluster_id)) else []

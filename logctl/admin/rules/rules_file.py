@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, read_documents
+from logctl.admin.changes.effect import Effect
+from logctl.admin.changes.topic_transition import OTHER_TOPICS
 from logctl.admin.expressions.expressions import CelNotInstalled, Expression
 from logctl.admin.plugins import plugins
 from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
+from logctl.admin.sharing.topics import TEAM_TOPICS
+from logctl.admin.wording import listed
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.patterns import checked_patterns, matches, matches_either_reading
 
@@ -108,3 +112,17 @@ def _expression(value: Value, checks_types: bool) -> Expression:
 
 def _message(value: Value) -> str:
     return " ".join(value.text().split())
+
+
+def broken_protections(rules: SiteRules, effects: Iterable[Effect], hidden: Collection[str] = ()) -> Iterator[str]:
+    """Yield a sentence for each effect on a protected resource. A hidden topic without a name may be any topic."""
+    for (kind, name), deletes in ((effect.resource, effect.deletes) for effect in effects if effect.resource):
+        for entry in (entry for entry in rules.protected if deletes or not entry.only_deletion):
+            against = " against the deletion of its data" if entry.only_deletion else ""
+            reason = f"{entry.message} ({entry.where})"
+            if (kind, name) == ("topic", OTHER_TOPICS):
+                if patterns := [pattern for pattern in entry.patterns.get(kind, ()) if pattern not in TEAM_TOPICS]:
+                    yield f"the change may reach hidden topics, and {listed(patterns)} is protected: {reason}"
+            elif entry.covers(kind, name):
+                unseen = ", whose settings this user cannot read," if kind == "topic" and name in hidden else ""
+                yield f"{kind} {name}{unseen} is protected{against}{entry.match_remark(kind, name)}: {reason}"

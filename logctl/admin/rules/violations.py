@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 
 from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.resource_kinds import kind_of_action
 from logctl.admin.changes.snapshot import Resource, observe
-from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
+from logctl.admin.changes.topic_transition import TopicState, net_transitions
 from logctl.admin.consequences.assessment import with_effects
 from logctl.admin.consequences.forecast import TopicForecast
 from logctl.admin.consequences.topic_reader import TopicReader
 from logctl.admin.contexts.session import Session
 from logctl.admin.rules.conditions import TopicValues
-from logctl.admin.rules.rules_file import SiteRules
-from logctl.admin.sharing.topics import TEAM_TOPICS
+from logctl.admin.rules.rules_file import SiteRules, broken_protections
 from logctl.admin.wording import listed
 from logctl.common.errors import AccessDenied
 
@@ -30,7 +29,7 @@ def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
         steps = tuple(ruled._replace(undo=None) for step in stage.steps for ruled in _ruled_steps(step, session))
         assessed = with_effects(stage._replace(steps=steps), read, forecast)
         hidden = {transition.after.name for transition in assessed.transitions if transition.after.is_hidden}
-        sentences += _of_protected(rules, assessed.effects, hidden)
+        sentences += broken_protections(rules, assessed.effects, hidden)
         sentences += [
             f"topic {after.name} {objection}: {condition.message} ({condition.where})"
             for before, after, _, _ in net_transitions(assessed.transitions)
@@ -52,20 +51,6 @@ def _ruled_steps(step: Step, session: Session) -> list[Step]:
     return list(equivalents(step, session)) if equivalents else [step]
 
 
-def _of_protected(rules: SiteRules, effects: Iterable[Effect], hidden: Collection[str] = ()) -> Iterator[str]:
-    """Yield a sentence for each effect on a protected resource. A hidden topic without a name may be any topic."""
-    for (kind, name), deletes in ((effect.resource, effect.deletes) for effect in effects if effect.resource):
-        for entry in (entry for entry in rules.protected if deletes or not entry.only_deletion):
-            against = " against the deletion of its data" if entry.only_deletion else ""
-            reason = f"{entry.message} ({entry.where})"
-            if (kind, name) == ("topic", OTHER_TOPICS):
-                if patterns := [pattern for pattern in entry.patterns.get(kind, ()) if pattern not in TEAM_TOPICS]:
-                    yield f"the change may reach hidden topics, and {listed(patterns)} is protected: {reason}"
-            elif entry.covers(kind, name):
-                unseen = ", whose settings this user cannot read," if kind == "topic" and name in hidden else ""
-                yield f"{kind} {name}{unseen} is protected{against}{entry.match_remark(kind, name)}: {reason}"
-
-
 def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) -> Iterator[str]:
     """Yield a sentence for each protected group that would lose its offsets together with a deleted topic. A group
     that the user may not describe only causes a warning, or the user could never delete a topic."""
@@ -85,7 +70,7 @@ def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) 
     for topic in topics:
         readers = (group for group in positions if topic in positions[group])
         affected = [Effect(resource=Resource("group", group), deletes=True) for group in readers]
-        for sentence in _of_protected(rules, affected):
+        for sentence in broken_protections(rules, affected):
             yield f"the offsets in topic {topic} would be deleted, and {sentence}"
     unlisted = hidden_groups(session.cluster, session.deadline)
     for source, failure in (failures | unlisted).items():

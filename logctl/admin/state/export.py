@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Filter, Rule
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics, with_running_moves
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
@@ -20,12 +21,12 @@ from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
-from logctl.admin.topics.hidden import may_match_hidden_topics
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.unfinished.stopped_work import changed_by_open_runs
 from logctl.admin.unfinished.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.users import users
 from logctl.admin.wording import listed
+from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
 from logctl.client.admin.users import list_users
 from logctl.client.connection.link import NotOffered
@@ -33,7 +34,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
-from logctl.common.patterns import is_pattern
+from logctl.common.patterns import is_pattern, literal_prefix, matches
 
 
 class Exported(NamedTuple):
@@ -287,3 +288,14 @@ def _users(
 
 _Reader = Callable[[Cluster, OwnerScope, Deadline, dict[str, LogctlError]], list[dict[str, Any]]]
 _READERS: Final[Mapping[str, _Reader]] = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
+
+
+def may_match_hidden_topics(cluster: Cluster, patterns: Collection[str], deadline: Deadline) -> bool:
+    """Return whether a pattern matches a hidden topic, or has a prefix that the user may not describe as a whole."""
+    probes = sorted({f"{literal_prefix(pattern)}{PROBE}" for pattern in patterns if is_pattern(pattern)})
+    if not probes:
+        return False
+    if denied_topics(cluster, probes, deadline):
+        return True
+    hidden = observe_topics(cluster, SnapshotRequest(None, hidden=True), deadline).hidden
+    return any(matches(topic, patterns) and not topic.startswith("__") for topic in hidden.brokers)

@@ -31,8 +31,8 @@ from logctl.admin.changes.events import (
 from logctl.admin.changes.guard import GuardDecision, GuardVerdict
 from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import Preview, preview
+from logctl.admin.changes.reversibility import has_undo
 from logctl.admin.changes.state_check import ended_sentence
-from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.runner import ChangeRun, Confirmation

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.admin.changes.history import JournalledPlan, read_history
+from logctl.admin.changes.reversibility import has_undo
 from logctl.admin.changes.team.journals import journal_to_read
 from logctl.admin.changes.team.reading import current_record
-from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import Session
 from logctl.admin.runner import Origin, plan_resume, plan_undo
 from logctl.common.errors import Declined

@@ -7,7 +7,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
 from logctl.admin.rules.published import parsed_rules
-from logctl.admin.rules.violations import _of_protected
+from logctl.admin.rules.rules_file import broken_protections
 from logctl.client.admin.configs import Config, Entity, Layer
 from logctl.common.errors import UsageError
 
@@ -62,7 +62,7 @@ def test_a_default_that_cannot_be_read_counts_as_lower():
 @pytest.mark.parametrize(("protected", "broken"), [("[{topics: 'pay*', message: m}]", True), ("[]", False)])
 def test_topics_that_cannot_be_listed_may_be_any_protected_topic(protected, broken):
     plan = forecast(edit("all", "brokers", {LOG_MS: "50"}), topics=[TopicState(OTHER_TOPICS, is_hidden=True)])
-    assert any(_of_protected(parsed_rules(f"protected: {protected}"), plan.effects)) == broken
+    assert any(broken_protections(parsed_rules(f"protected: {protected}"), plan.effects)) == broken
 
 
 def test_a_net_transition_leads_from_the_first_state_to_the_last():
