@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Generic, NamedTuple, TypeVar
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar
 
 from logctl.admin.changes.effect import StepEffects
 from logctl.admin.changes.events import Outcomes, RunningAction
@@ -14,7 +15,8 @@ _Arguments = TypeVar("_Arguments")
 _Result_co = TypeVar("_Result_co", bound=Outcomes | RunningAction, covariant=True)
 
 
-class ActionFacts(NamedTuple):
+@dataclass(eq=False)
+class ActionFacts:
     """What generic code needs to know about an action. As a decorator, it makes a function that action."""
 
     name: str
