@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from logctl.common.errors import OperationFailed
 from logctl.common.system.waits import wait_interruptibly
 
 LOOK_AGAIN_S: Final = 0.2
@@ -128,3 +129,27 @@ class Backoff:
     def pause(self, deadline: Deadline) -> None:
         deadline.pause(self._next_s)
         self._next_s = min(1.0, self._next_s * 2)
+
+
+def wait_until(
+    is_met: Callable[[], bool], deadline: Deadline, first_s: float = 0.05, *, checks_at_end: bool = True
+) -> bool:
+    """Poll a condition with a `Backoff`, and return whether it was met by the deadline.
+
+    `checks_at_end`: whether to check once more after the last pause. A request under the same deadline would then fail
+    with its own error.
+    """
+    backoff = Backoff(first_s)
+    while not is_met():
+        if deadline.expired:
+            return False
+        backoff.pause(deadline)
+        if deadline.expired and not checks_at_end:
+            return False
+    return True
+
+
+def wait_for(is_met: Callable[[], bool], failure: str, deadline: Deadline, hint: str = "repeat the command") -> None:
+    """Wait for a condition. Raises OperationFailed at the deadline, with a message that begins with `failure`."""
+    if not wait_until(is_met, deadline, 0.01, checks_at_end=False):
+        raise OperationFailed(f"{failure} {deadline.limit}", hint)

@@ -49,7 +49,7 @@ from logctl.admin.nodes.voters import (
 from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline, wait_until
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.common.node_description import LocalNode
@@ -278,14 +278,11 @@ def stop_node(session: Session, arguments: LocalNodeArguments, dry: bool) -> dic
 
 def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
     """Apache Kafka lets its directory go a moment before it ends."""
-    backoff = Backoff()
-    while local_nodes.describe(Path(node.log_dir)).is_running:
-        if deadline.expired:
-            raise DeadlineExceeded(
-                f"node {node.node_id} (process {node.pid}) is still shutting down",
-                f"repeat the command once the process of node {node.node_id} has exited",
-            )
-        backoff.pause(deadline)
+    if not wait_until(lambda: not local_nodes.describe(Path(node.log_dir)).is_running, deadline):
+        raise DeadlineExceeded(
+            f"node {node.node_id} (process {node.pid}) is still shutting down",
+            f"repeat the command once the process of node {node.node_id} has exited",
+        )
 
 
 @action("broker.forget", apis=("UnregisterBroker",))
@@ -305,13 +302,11 @@ def forget_broker(session: Session, arguments: BrokerArguments, dry: bool) -> di
 
 def wait_until_fenced(session: Session, node_id: int) -> None:
     """Wait until the cluster no longer lists a broker that was stopped. Raises DeadlineExceeded."""
-    cluster, deadline, backoff = session.cluster, session.deadline, Backoff()
-    while node_id in cluster.refresh(deadline).brokers:
-        if deadline.expired:
-            raise DeadlineExceeded(
-                f"broker {node_id} is still running", "stop the broker, then repeat the command to decommission it"
-            )
-        backoff.pause(deadline)
+    cluster, deadline = session.cluster, session.deadline
+    if not wait_until(lambda: node_id not in cluster.refresh(deadline).brokers, deadline):
+        raise DeadlineExceeded(
+            f"broker {node_id} is still running", "stop the broker, then repeat the command to decommission it"
+        )
 
 
 @action("node.set-aside")

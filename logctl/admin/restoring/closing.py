@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Final
 
 from logctl.admin.changes.snapshot import Topic
@@ -11,11 +11,10 @@ from logctl.admin.configs.closing_marker import Closure, Purpose, marked, marker
 from logctl.admin.restoring.target import awaited_topic
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline, wait_for
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed
 from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS
 from logctl.wire.special_timestamps import LATEST
 
@@ -90,12 +89,3 @@ def await_last_records(cluster: Cluster, topic: Topic, deadline: Deadline) -> No
 
 def places_of(topic: Topic) -> list[TopicPartition]:
     return [(topic.name, partition.number) for partition in topic.partitions]
-
-
-def wait_for(is_met: Callable[[], bool], failure: str, deadline: Deadline, hint: str = "repeat the command") -> None:
-    """Wait for a condition. Raises OperationFailed at the deadline, with a message that begins with `failure`."""
-    backoff = Backoff(0.01)
-    while not is_met():
-        backoff.pause(deadline)
-        if deadline.expired:
-            raise OperationFailed(f"{failure} {deadline.limit}", hint)

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.admin.restoring.closing import wait_for
 from logctl.admin.restoring.other_producers import producers_between
 from logctl.client.admin.transactions import describe_transactions, is_id_hidden
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, wait_for
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.producing.transaction_requests import NO_IDENTITY, VERSION_1, TransactionRequests, protocol_of
 from logctl.client.routing import Cluster

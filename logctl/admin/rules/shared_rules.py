@@ -25,7 +25,7 @@ from logctl.admin.rules.rules_file import SiteRules
 from logctl.admin.sharing.tables import table_of
 from logctl.admin.sharing.topics import RULES, RULES_TOPIC, TEAM_TOPICS, discover_in
 from logctl.client.admin.topics import CATCH_UP_S, TopicCreation, create_topics, delete_topics
-from logctl.client.deadline import Backoff
+from logctl.client.deadline import wait_until
 from logctl.client.description import description_of
 from logctl.client.routing import refusal
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, StalePlan, UsageError
@@ -156,9 +156,7 @@ def _create_topic(session: Session, dry: bool) -> None:
 
 def _await_topic(session: Session, *, exists: bool) -> None:
     """Give the broker time to learn of the topic's creation or deletion."""
-    patience, backoff = session.deadline.at_most(CATCH_UP_S), Backoff()
-    while _has_topic(session) != exists and not patience.expired:
-        backoff.pause(patience)
+    wait_until(lambda: _has_topic(session) == exists, session.deadline.at_most(CATCH_UP_S))
 
 
 def _diff(step: Step) -> Iterator[PreviewLine]:

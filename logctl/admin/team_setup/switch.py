@@ -25,7 +25,7 @@ from logctl.admin.sharing.topics import (
     forget_discovery,
     team_topics,
 )
-from logctl.client.deadline import Backoff
+from logctl.client.deadline import wait_until
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded
 
@@ -54,11 +54,11 @@ def start(session: Session, arguments: SwitchArguments, dry: bool) -> Outcomes:
     """Write the mark once the new topics can be read, and have the brokers create __consumer_offsets."""
     if dry:
         return {}
-    cluster, backoff = session.cluster, Backoff()
-    while not _has_topics(cluster) or table_of(cluster, DECLARATIONS).refresh(cluster):
-        if session.deadline.expired:
-            raise DeadlineExceeded(f"topic {STATE_TOPIC} could not be read {session.deadline.limit}")
-        backoff.pause(session.deadline)
+    cluster = session.cluster
+    if not wait_until(
+        lambda: _has_topics(cluster) and not table_of(cluster, DECLARATIONS).refresh(cluster), session.deadline
+    ):
+        raise DeadlineExceeded(f"topic {STATE_TOPIC} could not be read {session.deadline.limit}")
     table_of(cluster, DECLARATIONS).write(cluster, {SHARING_MARK: {}})
     _has_coordinator(session)
     return explained(SHARING, "the cluster now keeps the journal of all operators")

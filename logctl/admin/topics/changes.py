@@ -27,7 +27,7 @@ from logctl.client.admin.topics import (
     delete_topic_by_id,
     pending_deletions,
 )
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline, wait_until
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AlreadyExists, Declined, LogctlError, StalePlan, UsageError
@@ -327,9 +327,4 @@ def _offline_holders(cluster: Cluster, name: str, deadline: Deadline) -> list[in
 
 
 def _wait_until_removed(cluster: Cluster, name: str, deadline: Deadline) -> bool:
-    patience, backoff = deadline.at_most(deadline.left_s / 2), Backoff()
-    while pending_deletions(cluster, [name], deadline):
-        if patience.expired:
-            return False
-        backoff.pause(patience)
-    return True
+    return wait_until(lambda: not pending_deletions(cluster, [name], deadline), deadline.at_most(deadline.left_s / 2))

@@ -20,7 +20,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import Config, Entity, describe_each, describe_settings
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline, wait_until
 from logctl.common.errors import DeadlineExceeded, StalePlan
 from logctl.wire.primitives import uuid_text
 
@@ -188,8 +188,5 @@ def _alter(session: Session, topic: str, settings: OwnSettings, *, dry: bool = F
     if refusal is not None:
         refusal.hint = f"trimming a compacted topic changes its {_POLICY} for a moment, which needs alter-configs"
         raise refusal
-    backoff = Backoff()
-    while not dry and _read_own(session, topic) != settings:
-        if session.deadline.expired:
-            raise DeadlineExceeded(f"the new {_POLICY} of topic {topic} was not visible {session.deadline.limit}")
-        backoff.pause(session.deadline)
+    if not dry and not wait_until(lambda: _read_own(session, topic) == settings, session.deadline):
+        raise DeadlineExceeded(f"the new {_POLICY} of topic {topic} was not visible {session.deadline.limit}")

@@ -9,12 +9,12 @@ from logctl.admin.changes.events import Remains
 from logctl.admin.changes.registry import find
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
-from logctl.admin.restoring.closing import wait_for
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.group_states import has_members, listed_groups, named_groups
 from logctl.client.admin.groups import GroupOverview
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets
 from logctl.client.admin.share_positions import read_offsets
+from logctl.client.deadline import wait_for
 from logctl.common.errors import Declined
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_target import (

@@ -23,7 +23,7 @@ from logctl.admin.configs.changes import change_settings, config_arguments
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
-from logctl.admin.restoring.closing import places_of, wait_for
+from logctl.admin.restoring.closing import places_of
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.other_producers import OtherProducer
@@ -36,6 +36,7 @@ from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.topics.delete_records import TrimArguments, trim
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
+from logctl.client.deadline import wait_for
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.copying import keep_going

@@ -11,7 +11,7 @@ from logctl.admin.changes.action import AnyAction, action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
-from logctl.client.deadline import Backoff
+from logctl.client.deadline import wait_until
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.system import shell_words
 from logctl.security.secrets import HIDDEN, Secret
@@ -99,11 +99,10 @@ def _delete(api: ConnectApi, arguments: ConnectorArguments) -> Result:
     name = arguments["name"]
     with suppress(DeadlineExceeded, NotFound):
         api.send("DELETE", connector_path(name))
-    backoff = Backoff()
-    while not api.deadline.expired:
-        if api.find(connector_path(name)) is None:
-            return f"deleted connector {name}", None
-        backoff.pause(api.deadline)
+    if not api.deadline.expired and wait_until(
+        lambda: api.find(connector_path(name)) is None, api.deadline, checks_at_end=False
+    ):
+        return f"deleted connector {name}", None
     raise DeadlineExceeded(
         f"the Connect worker did not report connector {name} as deleted {api.deadline.limit}",
         f"run `logctl connector list` to check whether connector {name} still exists",

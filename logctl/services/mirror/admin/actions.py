@@ -14,7 +14,7 @@ from logctl.admin.groups.committed import key
 from logctl.admin.wording import counted
 from logctl.client.admin.offsets import Failures
 from logctl.client.admin.share_positions import read_offsets
-from logctl.client.deadline import Backoff, Deadline, now_ms
+from logctl.client.deadline import Deadline, now_ms, wait_until
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
@@ -130,9 +130,8 @@ def _wait_for_instances(target: Cluster, name: str, deadline: Deadline) -> None:
     """Fencing does not stop the leader's changes of offsets and settings. An instance that has died never reports its
     end, so the wait is short."""
     deadline.renew()
-    reader, patience, backoff = ControlReader(target, name), deadline.at_most(_INSTANCE_EXIT_S), Backoff()
-    while running_statuses(reader.read(deadline.at_least(deadline.timeout_s))) and not patience.expired:
-        backoff.pause(patience)
+    reader, patience = ControlReader(target, name), deadline.at_most(_INSTANCE_EXIT_S)
+    wait_until(lambda: not running_statuses(reader.read(deadline.at_least(deadline.timeout_s))), patience)
     deadline.renew()
 
 
@@ -227,15 +226,13 @@ def complete_mirror(session: Session, arguments: MirrorArguments, dry: bool) -> 
     if dry:
         return {}
     _, definition, control = _stopped_mirror(cluster, name, deadline)
-    patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
-    while held_back_plans(session, definition):
-        if patience.expired:
-            message = (
-                f"the failover of mirror {name} is not complete: some topic settings or ACLs of the source cluster "
-                "are not yet in effect on the target cluster"
-            )
-            raise OperationFailed(message, _REPEAT)
-        backoff.pause(patience)
+    patience = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2))
+    if not wait_until(lambda: not held_back_plans(session, definition), patience):
+        message = (
+            f"the failover of mirror {name} is not complete: some topic settings or ACLs of the source cluster "
+            "are not yet in effect on the target cluster"
+        )
+        raise OperationFailed(message, _REPEAT)
     write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
     left_out = left_out_sentence(mirror_account(session, read_mirror(cluster, name, deadline), None))
     sentence = f"mirror {name} has failed over: start the clients on the target cluster"

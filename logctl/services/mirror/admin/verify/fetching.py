@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.client.consuming.read_errors import LogTruncated
 from logctl.client.consuming.span_reader import Portion, PositionMoved, SpanReader, fetch_options
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline, wait_until
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
@@ -46,15 +46,13 @@ class FetchedLog:
 
     def _wait_until_stable(self, end: int) -> int:
         """The marker of a commit reaches partitions one after the other. Returns the log's end if that is lower."""
-        deadline, backoff = Deadline(self.timeout_s), Backoff()
+        deadline = Deadline(self.timeout_s)
         end = min(end, ranges(self.cluster, [self.partition], False, deadline)[self.partition].end)
-        while self._refresh().end < end:
-            if deadline.expired:
-                raise DeadlineExceeded(
-                    f"{self.place} cannot be read from offset {self.held.end} on: a transaction is still open",
-                    "find the open transaction with `logctl txn producers --open`; after it ends, repeat the command",
-                )
-            backoff.pause(deadline)
+        if not wait_until(lambda: self._refresh().end >= end, deadline):
+            raise DeadlineExceeded(
+                f"{self.place} cannot be read from offset {self.held.end} on: a transaction is still open",
+                "find the open transaction with `logctl txn producers --open`; after it ends, repeat the command",
+            )
         return end
 
     def _events(self, start: int, end: int) -> Iterator[LogEvent]:

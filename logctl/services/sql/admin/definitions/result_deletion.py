@@ -25,7 +25,7 @@ from logctl.admin.topics.trim_policy import (
     restoring_step,
 )
 from logctl.client.admin.cluster import topic_operations
-from logctl.client.deadline import Backoff, now_ms
+from logctl.client.deadline import now_ms, wait_until
 from logctl.client.positions import END
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS
@@ -130,13 +130,14 @@ def delete_results(session: Session, arguments: DeleteResultsArguments, dry: boo
 
 def _await_end(session: Session, query_id: str) -> None:
     """Wait until the service has removed the query's status or has gone silent, and then fence the query."""
-    cluster, patience, backoff = session.cluster, session.deadline.at_least(_STOP_WAIT_S), Backoff()
-    while (status := read_statuses(cluster, patience, now_ms() - STALE_AFTER_MS).get(query_id)) and not status.is_stale(
-        now_ms()
-    ):
-        backoff.pause(patience)
-        if patience.expired:
-            raise OperationFailed(f"the SQL service has not stopped query {query_id}", _REPEAT)
+    cluster, patience = session.cluster, session.deadline.at_least(_STOP_WAIT_S)
+
+    def has_ended() -> bool:
+        status = read_statuses(cluster, patience, now_ms() - STALE_AFTER_MS).get(query_id)
+        return not status or status.is_stale(now_ms())
+
+    if not wait_until(has_ended, patience, checks_at_end=False):
+        raise OperationFailed(f"the SQL service has not stopped query {query_id}", _REPEAT)
     session.deadline.extend(patience.elapsed_s)
     with suppress(AccessDenied):  # the transaction of a killed service then ends with its timeout
         requests = TransactionRequests(cluster, query_group(query_id))

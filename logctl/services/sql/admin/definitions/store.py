@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.client.deadline import Backoff, Deadline, now_ms
+from logctl.client.deadline import Deadline, now_ms, wait_until
 from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed
@@ -126,9 +126,6 @@ def _becomes_readable(cluster: Cluster, position: int, deadline: Deadline) -> bo
     """The coordinator confirms a commit before it writes the marker that readers wait for."""
     from logctl.client.topic_table import table_end
 
-    backoff = Backoff(0.005)
-    while table_end(cluster, DEFINITIONS_TOPIC, deadline) < position:
-        backoff.pause(deadline)
-        if deadline.expired:
-            return False
-    return True
+    return wait_until(
+        lambda: table_end(cluster, DEFINITIONS_TOPIC, deadline) >= position, deadline, 0.005, checks_at_end=False
+    )
