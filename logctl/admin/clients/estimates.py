@@ -7,7 +7,6 @@ from collections.abc import Collection
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.transactions import Wanted, list_transactions, producers_of
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
@@ -60,19 +59,4 @@ def _transactional_ids(cluster: Cluster, producer_ids: Collection[int], deadline
     with suppress(LogctlError):
         overviews = list_transactions(cluster, Wanted(producer_ids=tuple(producer_ids)), deadline)[0]
         return {entry.producer_id: entry.transactional_id for entry in overviews}
-    return {}
-
-
-def write_rates(
-    cluster: Cluster, places: Collection[TopicPartition], deadline: Deadline
-) -> dict[TopicPartition, float]:
-    """Return the bytes a second by which these partitions grow. Partitions of unknown size are left out."""
-    with suppress(LogctlError):
-        cluster.refresh(deadline, {topic for topic, _ in places})
-        if before := leader_sizes(cluster, places, deadline):
-            began_s = time.monotonic()
-            deadline.pause(_SAMPLE_S)
-            after = leader_sizes(cluster, before, deadline)
-            elapsed_s = time.monotonic() - began_s
-            return {place: max(0, after[place] - size) / elapsed_s for place, size in before.items() if place in after}
     return {}

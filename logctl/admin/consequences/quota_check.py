@@ -8,11 +8,11 @@ from typing import Final
 
 from logctl.admin.acls.access_settings import QuotaSettings, read_quota_settings
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.clients.estimates import write_rates
 from logctl.admin.clients.survey import SeenClient, group_clients, survey_clients
 from logctl.admin.consequences.quota_reach import CONSUME_RATE, PRODUCE_RATE, QuotaLimits, QuotaReach, oversized_batches
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import Subject
+from logctl.admin.topics.byte_rates import write_rates
 from logctl.admin.topics.recent_batches import largest_batches
 from logctl.client.admin.clients import ClientFilter
 from logctl.client.description import Trait, has_trait

@@ -7,9 +7,13 @@ removed an unknown amount. The partition then keeps its last rate for a while, a
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Topic
@@ -21,6 +25,7 @@ if TYPE_CHECKING:
     ReadStarts = Callable[[Collection[TopicPartition]], Mapping[TopicPartition, int]]
 
 _MIN_INTERVAL_S: Final = 1.5
+_SAMPLE_S: Final = 1.0
 _KEPT_S: Final = 60.0
 _STARTS_MAX: Final = 1000
 """The start offsets are read of so many partitions, those that grew most."""
@@ -72,7 +77,7 @@ class WriteMeter:
             if earlier_starts.get(partition, start) != start:
                 del growth[partition]
         self._measured = {key: entry for key, entry in self._measured.items() if sample.taken_s - entry[0] <= _KEPT_S}
-        self._measured.update((key, (sample.taken_s, grown / span_s)) for key, grown in growth.items() if grown >= 0)
+        self._measured.update((key, (sample.taken_s, rate)) for key, rate in _rates(growth, span_s).items())
         self.rates = self._sums(sample) if self._measured else ByteRates({}, {})
         return self.rates
 
@@ -97,6 +102,28 @@ class WriteMeter:
         return ByteRates(by_topic, by_broker)
 
 
+def write_rates(
+    cluster: Cluster, places: Collection[TopicPartition], deadline: Deadline
+) -> dict[TopicPartition, float]:
+    """Measure the bytes a second of these partitions once. Logs of unknown size, or that shrank, are left out."""
+    from logctl.client.admin.log_dirs import leader_sizes
+
+    with suppress(LogctlError):
+        cluster.refresh(deadline, {topic for topic, _ in places})
+        if before := leader_sizes(cluster, places, deadline):
+            began_s = time.monotonic()
+            deadline.pause(_SAMPLE_S)
+            after = leader_sizes(cluster, before, deadline)
+            growth = {place: after[place] - size for place, size in before.items() if place in after}
+            return _rates(growth, time.monotonic() - began_s)
+    return {}
+
+
+def _rates(growth: Mapping[TopicPartition, int], span_s: float) -> dict[TopicPartition, float]:
+    """Return the bytes a second of the logs that did not shrink."""
+    return {partition: grown / span_s for partition, grown in growth.items() if grown >= 0}
+
+
 def _leader_sizes(sample: LogSample) -> dict[TopicPartition, tuple[tuple[int, str], int]]:
     """Return the broker, the directory and the size of each leader's replica."""
     leaders = {
@@ -117,7 +144,6 @@ def local_starts(
 ) -> dict[TopicPartition, int]:
     """Return the first offset on disk of those partitions whose leaders answer soon."""
     from logctl.client.admin.partition_offsets import spots_at
-    from logctl.common.errors import LogctlError
     from logctl.wire.special_timestamps import EARLIEST, EARLIEST_LOCAL
 
     try:
