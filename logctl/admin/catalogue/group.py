@@ -325,6 +325,7 @@ def lag(
     topics that the user may not describe, so give a monitoring user `describe` on both. With --patience or --fail-on,
     sampling goes on, also beyond --for, until the verdicts that decide the exit code are known.
     """
+    from logctl.admin.groups.lag.measure import AgePrecision
     from logctl.admin.groups.lag.report import lag_poller
     from logctl.admin.health.causes.mutes import batch_jobs
 
@@ -332,7 +333,8 @@ def lag(
     if time_lag is not None and time is False:
         raise UsageError("--time-lag needs the ages that --no-time leaves out", "leave out --no-time")
     patience_s, span_s = (None if text is None else parse_duration_s(text) for text in (patience, window))
-    selection, times = _selection(groups, named, state, kind), time if time_lag is None else True
+    asked = {None: AgePrecision.ESTIMATED, True: AgePrecision.EXACT, False: AgePrecision.NONE}[time]
+    selection, times = _selection(groups, named, state, kind), asked if time_lag is None else AgePrecision.EXACT
     return lag_poller(
         selection,
         topic,

@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
@@ -198,7 +198,7 @@ def of_removed_members(plan: Plan, session: Session) -> Iterator[Consequence]:
         if step.action == "member.remove":
             removed.setdefault(step.arguments["group"], set()).add(step.arguments["member"])
     if removed:
-        lags = lag_of_groups(session.cluster, GroupSelection(tuple(removed)), session.deadline, times=False)
+        lags = lag_of_groups(session.cluster, GroupSelection(tuple(removed)), session.deadline, times=AgePrecision.NONE)
         yield from (_removed(lag, removed[lag.group.name]) for lag in lags.groups if lag.group.name in removed)
 
 

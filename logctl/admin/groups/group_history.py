@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.listings.text import neutral
@@ -105,7 +105,7 @@ def _present_lag(
     cluster: Cluster, group: str, topics: Collection[str], deadline: Deadline
 ) -> tuple[GroupLag, dict[str, LogctlError]]:
     found = lag_of_groups(
-        cluster, GroupSelection((group,)), deadline, times=False, topics=topics or None, keeps_all=True
+        cluster, GroupSelection((group,)), deadline, times=AgePrecision.NONE, topics=topics or None, keeps_all=True
     )
     found = with_whole_topics(cluster, found, deadline, topics or None)
     lag: GroupLag | None = next((lag for lag in found.groups if lag.group.name == group), None)

@@ -12,21 +12,30 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from operator import itemgetter
-from typing import Final
+from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
-Position = tuple[str, int, int]
-"""Topic, partition and the offset at which a group stands."""
-
 _SMALL_LAG: Final = 8
 _LARGE_LAGS_FETCHED: Final = 200
 _PLAIN_FOR_S: Final = 60.0
 """How long a topic without transactions is not sampled again."""
 _PATIENCE_S: Final = 3.0
+
+
+class Position(NamedTuple):
+    """The offset at which a group stands in a partition."""
+
+    topic: str
+    number: int
+    offset: int
+
+    @property
+    def partition(self) -> TopicPartition:
+        return self.topic, self.number
 
 
 class MarkerFilter:
@@ -53,7 +62,7 @@ class MarkerFilter:
         self._ends = ends
         topics = set(map(itemgetter(0), ends))
         unknown = self._unresolved(ends, topics - sampled)
-        samples = _within_limit({position[0]: position for position in reversed(unknown)}.values(), ends)
+        samples = _within_limit({position.topic: position for position in reversed(unknown)}.values(), ends)
         self._plain_until_s.update((topic, now_s + _PLAIN_FOR_S) for topic, _, _ in samples)
         with suppress(LogctlError):
             self._fetch(cluster, samples, ends, patience)
@@ -66,8 +75,8 @@ class MarkerFilter:
     def _forget(self, cluster: Cluster, ends: Mapping[Position, int]) -> None:
         """Drop the positions that groups have left, and those of topics that were created again."""
         same = {topic for topic, topic_id in self._topic_ids.items() if cluster.topic_ids.get(topic) == topic_id}
-        self._empty_until = {at: end for at, end in self._empty_until.items() if at in ends and at[0] in same}
-        self._with_record = {at for at in self._with_record if at in ends and at[0] in same}
+        self._empty_until = {at: end for at, end in self._empty_until.items() if at in ends and at.topic in same}
+        self._with_record = {at for at in self._with_record if at in ends and at.topic in same}
         self.record_bytes = {topic: size for topic, size in self.record_bytes.items() if topic in same}
         self._topic_ids = dict(cluster.topic_ids)
 
@@ -78,11 +87,11 @@ class MarkerFilter:
         positions = (
             position
             for position, end in ends.items()
-            if position[0] in topics
+            if position.topic in topics
             and position not in self._with_record
-            and self._empty_until.get(position, position[2]) < end
+            and self._empty_until.get(position, position.offset) < end
         )
-        return sorted(positions, key=lambda position: ends[position] - position[2])
+        return sorted(positions, key=lambda position: ends[position] - position.offset)
 
     def _fetch(
         self, cluster: Cluster, positions: list[Position], ends: Mapping[Position, int], deadline: Deadline
@@ -92,8 +101,8 @@ class MarkerFilter:
         while positions and not deadline.expired:
             from logctl.admin.records.sample import Span, glance
 
-            turn: dict[TopicPartition, Position] = {position[:2]: position for position in positions}
-            spans = {partition: Span(self._empty_until.get(at, at[2]), ends[at]) for partition, at in turn.items()}
+            turn: dict[TopicPartition, Position] = {position.partition: position for position in positions}
+            spans = {partition: Span(self._empty_until.get(at, at.offset), ends[at]) for partition, at in turn.items()}
             for partition, sampled in glance(cluster, spans, deadline).found.items():
                 if sampled.transactional:
                     self._transactional.add(partition[0])
@@ -102,10 +111,10 @@ class MarkerFilter:
                     self.record_bytes[partition[0]] = sampled.record_bytes
                 else:
                     self._empty_until[turn[partition]] = min(sampled.reached, spans[partition].end)
-            positions = [position for position in positions if turn[position[:2]] != position]
+            positions = [position for position in positions if turn[position.partition] != position]
 
 
 def _within_limit(positions: Iterable[Position], ends: Mapping[Position, int]) -> list[Position]:
-    by_lag = sorted(positions, key=lambda position: ends[position] - position[2])
-    small = sum(ends[position] - position[2] <= _SMALL_LAG for position in by_lag)
+    by_lag = sorted(positions, key=lambda position: ends[position] - position.offset)
+    small = sum(ends[position] - position.offset <= _SMALL_LAG for position in by_lag)
     return by_lag[: small + _LARGE_LAGS_FETCHED]

@@ -16,7 +16,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.timeline.end_search import search_times
 from logctl.admin.timeline.group_log import GroupLog
@@ -107,7 +107,9 @@ def expiries_of(cluster: Cluster, groups: Iterable[Group], deadline: Deadline) -
     """Return the expiry of those described groups that have no members, as far as it can be read."""
     if names := tuple(group.name for group in groups if not group.members and group.kind != SHARE):
         with suppress(LogctlError):
-            lags = lag_of_groups(cluster, GroupSelection(names), deadline.at_most(_TIMEOUT_S), times=False).groups
+            lags = lag_of_groups(
+                cluster, GroupSelection(names), deadline.at_most(_TIMEOUT_S), times=AgePrecision.NONE
+            ).groups
             return ExpiryReader().read(cluster, lags, deadline)
     return {}
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
-from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, PartitionLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
 from logctl.admin.records.sample import Span, glance
@@ -50,7 +50,7 @@ def peek(
             f"the number of records to show around a committed offset must be from 0 to {MOST}",
             f"give --before and --after record counts of 0 or more that add up to at most {MOST}",
         )
-    lags = lag_of_groups(cluster, GroupSelection((group,)), deadline, times=False)
+    lags = lag_of_groups(cluster, GroupSelection((group,)), deadline, times=AgePrecision.NONE)
     lags = with_whole_topics(cluster, lags, deadline)
     partitions = [entry for lag in lags.groups for entry in lag.partitions if not scope or _is_in(entry, scope)]
     entries = [

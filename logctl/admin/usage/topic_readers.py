@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection, describe_groups
 from logctl.admin.groups.hidden import hidden_groups
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.stored_offsets import positions_of
 from logctl.admin.groups.streams_status import topology_topics
@@ -50,7 +50,7 @@ def topic_readers(
             cluster,
             lambda: hidden_groups(cluster, deadline.at_most(deadline.left_s / 4)),
             lambda: lag_of_groups(
-                cluster, GroupSelection(), deadline, times=False, without_markers=without_markers, topics=topics,
+                cluster, GroupSelection(), deadline, times=AgePrecision.NONE, without_markers=without_markers, topics=topics,
                 keeps_all=True,
             ),
         )  # fmt: skip

@@ -175,13 +175,14 @@ def known_names(text: str | None, names: Sequence[str], what: str) -> set[str]:
 
 def _describe(session: Session, given: GivenOptions) -> None:
     from logctl.admin.groups.groups import GroupSelection
+    from logctl.admin.groups.lag.measure import AgePrecision
     from logctl.admin.groups.lag.reading import lag_of_groups
 
     names = group_changes.chosen_groups(session, given)
     if not names:
         return
     try:
-        found = lag_of_groups(session.cluster, GroupSelection(names), session.deadline, times=False)
+        found = lag_of_groups(session.cluster, GroupSelection(names), session.deadline, times=AgePrecision.NONE)
     except OperationFailed as error:
         raise _unknown(error) from error
     verbose = "verbose" in given

@@ -110,6 +110,7 @@ def _list(given: GivenOptions, states: dict[str, str]) -> None:
 
 def _describe(session: Session, given: GivenOptions, names: list[str], states: dict[str, str]) -> None:
     from logctl.admin.groups.groups import GroupSelection
+    from logctl.admin.groups.lag.measure import AgePrecision
     from logctl.admin.groups.lag.reading import lag_of_groups
 
     for name in names:
@@ -117,7 +118,7 @@ def _describe(session: Session, given: GivenOptions, names: list[str], states: d
             raise ScriptFailure(f"Group {name} not found.", f"{_ERRORS}.GroupIdNotFoundException")
     if not names:
         return
-    lags = lag_of_groups(session.cluster, GroupSelection(tuple(names)), session.deadline, times=False)
+    lags = lag_of_groups(session.cluster, GroupSelection(tuple(names)), session.deadline, times=AgePrecision.NONE)
     for lag in lags.groups:
         if lag.group.idle:
             print(f"\nShare group '{lag.group.name}' has no active members.", file=sys.stderr)

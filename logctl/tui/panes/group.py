@@ -32,10 +32,11 @@ def lag_shares(group: str) -> PolledSource:
 
 def _read_shares(group: str, session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.groups.groups import GroupSelection
+    from logctl.admin.groups.lag.measure import AgePrecision
     from logctl.admin.groups.lag.reading import lag_of_groups
 
     found = lag_of_groups(
-        session.cluster, GroupSelection((group,)), session.deadline, times=False, without_markers=True
+        session.cluster, GroupSelection((group,)), session.deadline, times=AgePrecision.NONE, without_markers=True
     )
     lag = next((lag for lag in found.groups if lag.group.name == group), None)
     if lag is None or not lag.group.members or any(row.is_shared for row in lag.partitions):

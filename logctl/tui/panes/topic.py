@@ -150,13 +150,19 @@ class TopicPane(NamedTuple):
 
     def _read_lags(self, session: Session, visible: Sequence[str]) -> ReadItems:
         from logctl.admin.groups.groups import GroupSelection
+        from logctl.admin.groups.lag.measure import AgePrecision
         from logctl.admin.groups.lag.reading import lag_of_groups
 
         groups = GroupSelection(tuple(name for name, _ in self.readers()[:_GROUPS_READ]))
         if not groups.names:  # would select all groups
             return ReadItems(())
         found = lag_of_groups(
-            session.cluster, groups, session.deadline, times=False, without_markers=True, topics=[self.topic]
+            session.cluster,
+            groups,
+            session.deadline,
+            times=AgePrecision.NONE,
+            without_markers=True,
+            topics=[self.topic],
         )
         lags = {lag.group.name: [row.lag for row in lag.partitions if row.lag is not None] for lag in found.groups}
         return ReadItems([{"name": name, "lag": sum(known)} for name, known in lags.items() if known])

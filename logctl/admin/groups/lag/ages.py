@@ -25,7 +25,7 @@ from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.estimates import TimestampSearch
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.lag.unread import UnreadRecords
 from logctl.admin.groups.markers import MarkerFilter, Position
 from logctl.admin.timeline.timeline import Timeline
@@ -72,28 +72,30 @@ class TimeLagReader:
         cluster: Cluster,
         lags: Sequence[GroupLag],
         deadline: Deadline,
-        times: bool | None = None,
+        times: AgePrecision = AgePrecision.ESTIMATED,
         timelines: Mapping[str, Timeline] = MappingProxyType({}),
         healthy: Container[str] = (),
     ) -> AgedLags:
         """Return the lags with their ages, and without the lag that holds no record.
 
-        `times`: True makes all ages exact, and False only checks for transaction markers. `timelines`: the earlier
+        `times`: EXACT fetches all records, and NONE only checks for transaction markers. `timelines`: the earlier
         samples of each group. `healthy`: the groups for which estimates are enough in any case.
         """
         by_group = [_lagging(lag) for lag in lags]
         lagging, records = list(chain.from_iterable(by_group)), self._records
         ends = {one.at: one.end for one in lagging}
         self._begin(cluster, ends)
-        if times is not False:
+        if times is not AgePrecision.NONE:
             self._estimate_from_samples(lagging, timelines)
             wanted = records.unknown(one.at for one in lagging if one.group not in healthy)
-            if times or len(wanted) <= (FEW_POSITIONS if self._fetch_limit is None else self._fetch_limit):
+            if times is AgePrecision.EXACT or len(wanted) <= (
+                FEW_POSITIONS if self._fetch_limit is None else self._fetch_limit
+            ):
                 records.fetch(cluster, wanted, deadline)
             self._estimate_from_searches(cluster, lagging, deadline.at_most(deadline.left_s * 2 / 3))
             self._fetch_deciding(cluster, lagging, deadline)
             if self._fetch_limit:
-                records.fetch(cluster, sorted(wanted, key=lambda at: at[2] - ends[at]), deadline)
+                records.fetch(cluster, sorted(wanted, key=lambda at: at.offset - ends[at]), deadline)
             records.renew(cluster, deadline)
         self._earlier = ends
         unchecked = {at: ends[at] for at in records.unknown(ends) if at not in records.asked}
@@ -111,8 +113,8 @@ class TimeLagReader:
         at_s, present_ms = self._clock(), now_ms()
         for one in lagging:
             timeline = timelines.get(one.group)
-            if timeline and one.index < len(timeline.places) and timeline.places[one.index] == one.at[:2]:
-                arrival_s = timeline.arrival_s(one.index, one.at[2], one.end, at_s)
+            if timeline and one.index < len(timeline.places) and timeline.places[one.index] == one.at.partition:
+                arrival_s = timeline.arrival_s(one.index, one.at.offset, one.end, at_s)
                 one.estimate_ms = None if arrival_s is None else present_ms - int((at_s - arrival_s) * 1000)
 
     def _estimate_from_searches(self, cluster: Cluster, lagging: Iterable[_Lagging], deadline: Deadline) -> None:
@@ -161,7 +163,7 @@ class TimeLagReader:
 
 def _lagging(lag: GroupLag) -> list[_Lagging]:
     return [
-        _Lagging(lag.group.name, index, row, (row.topic, row.partition, begin), row.end)
+        _Lagging(lag.group.name, index, row, Position(row.topic, row.partition, begin), row.end)
         for index, row in enumerate(lag.partitions)
         if row.committed is not None
         and row.end is not None

@@ -43,8 +43,8 @@ class TimestampSearch:
         self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline
     ) -> dict[Position, int | None]:
         """Return the timestamp at each position; None if the search fails or the partition lacks valid timestamps."""
-        self._marks = {at[:2]: self._marks.get(at[:2], []) for at in ends}
-        estimates = {at: interpolate(self._marks[at[:2]], at[2]) for at in ends}
+        self._marks = {at.partition: self._marks.get(at.partition, []) for at in ends}
+        estimates = {at: interpolate(self._marks[at.partition], at.offset) for at in ends}
         present_ms = now_ms()
         recent, earlier = ([present_ms - age_s * 1000 for age_s in ages_s] for ages_s in (_RECENT_S, _EARLIER_S))
         new: dict[TopicPartition, list[TimeMark]] = {}
@@ -54,11 +54,11 @@ class TimestampSearch:
                 break
             from logctl.admin.timeline.end_search import search_times
 
-            end_of = {at[:2]: ends[at] for at in unknown}
+            end_of = {at.partition: ends[at] for at in unknown}
             for place, answers in search_times(cluster, end_of, times_ms, deadline).items():
                 later = new.get(place, [TimeMark(end_of[place], present_ms)])
                 new[place] = marks_of(times_ms, answers, end_of[place], present_ms) + later
-            estimates.update((at, interpolate(new[at[:2]], at[2])) for at in unknown)
+            estimates.update((at, interpolate(new[at.partition], at.offset)) for at in unknown)
         self._marks |= new
         return estimates
 

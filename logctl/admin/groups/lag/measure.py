@@ -7,6 +7,7 @@ them. A partition without a commit has no lag, and neither has one whose end is 
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
@@ -16,6 +17,15 @@ from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 
 if TYPE_CHECKING:
     from logctl.admin.transactions.open import OpenTransaction
+
+
+class AgePrecision(Enum):
+    """How the ages of the oldest unread records are read."""
+
+    NONE = auto()
+    ESTIMATED = auto()
+    """Records are fetched only if they are few or decide a verdict."""
+    EXACT = auto()
 
 
 class ShareState(NamedTuple):

@@ -8,7 +8,7 @@ from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag.ages import AgedLags, TimeLagReader
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup, LagModel
 from logctl.admin.groups.lag.past import complete_histories
 from logctl.admin.groups.lag.probes import ClusterProbes
@@ -49,16 +49,21 @@ class LagMonitor:
         self._next_probe_s = 0.0
 
     def look(
-        self, cluster: Cluster, deadline: Deadline, times: bool | None = None, *, of_faults: bool = False
+        self,
+        cluster: Cluster,
+        deadline: Deadline,
+        times: AgePrecision = AgePrecision.ESTIMATED,
+        *,
+        of_faults: bool = False,
     ) -> FoundGroups:
-        """Take a sample, and return it. `times`: whether to fetch the oldest unread records; None estimates most
-        ages. `of_faults`: estimates are enough for the groups that kept up in the last sample, unless consumers have
+        """Take a sample, and return it. `times`: how precisely to read the ages of the oldest unread records.
+        `of_faults`: estimates are enough for the groups that kept up in the last sample, unless consumers have
         quotas, which are compared with the sizes of records."""
         try:
-            sample = lag_of_groups(cluster, self._wanted, deadline, times=False, topics=self._topics)
+            sample = lag_of_groups(cluster, self._wanted, deadline, times=AgePrecision.NONE, topics=self._topics)
             at_s, wall_ms = self._clock(), now_ms()
             lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
-            limit = deadline if times else deadline.at_most(deadline.left_s / 3)
+            limit = deadline if times is AgePrecision.EXACT else deadline.at_most(deadline.left_s / 3)
             aged, ahead, _ = together(
                 cluster,
                 lambda: self.read_ages(cluster, lags, limit, times, of_faults=of_faults),
@@ -66,12 +71,12 @@ class LagMonitor:
                 lambda: self.read_meanwhile(cluster, lags, deadline),
             )
             lags = aged.lags
-            if times is not False:
+            if times is not AgePrecision.NONE:
                 lags = with_transactions(cluster, lags, deadline)
         except LogctlError:
             self.skip()
             raise
-        if times and not of_faults:
+        if times is AgePrecision.EXACT and not of_faults:
             sample.failures.update(aged.failures)
         self.add(lags, at_s, wall_ms)
         self.probe(lags, ClusterProbes(cluster, deadline, ahead))
@@ -82,7 +87,7 @@ class LagMonitor:
         cluster: Cluster,
         lags: Sequence[GroupLag],
         deadline: Deadline,
-        times: bool | None,
+        times: AgePrecision,
         *,
         of_faults: bool = False,
     ) -> AgedLags:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.lag.ages import TimeLagReader
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.lag.shares import share_lag
 from logctl.admin.groups.stored_offsets import StoredOffsets, TopicLookups, positions_of
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
@@ -43,15 +43,15 @@ def lag_of_groups(
     selection: GroupSelection,
     deadline: Deadline,
     *,
-    times: bool | None = None,
+    times: AgePrecision = AgePrecision.ESTIMATED,
     without_markers: bool = False,
     topics: Collection[str] | None = None,
     keeps_all: bool = False,
 ) -> FoundGroups:
     """Return a GroupLag for each selected group.
 
-    `times`: whether to fetch records for the time lag; None estimates most ages. `without_markers`: even without
-    `times`, transaction markers are no lag. `topics` limits the result to these topics and the groups that read them;
+    `times`: how precisely to read the ages of the oldest unread records. `without_markers`: even without
+    ages, transaction markers are no lag. `topics` limits the result to these topics and the groups that read them;
     with `keeps_all` the other groups stay, without partitions. Raises OperationFailed, with similar names, if none of
     the named groups exists.
     """
@@ -83,18 +83,18 @@ def lag_of_groups(
         for name in sorted(positions)
     ]
     lags = with_losses_checked(coordinators, lags, deadline)
-    if times is not False or without_markers:
+    if times is not AgePrecision.NONE or without_markers:
         lags, unfetched = TimeLagReader().read(cluster, lags, deadline, times_for(selection, times))
-        failures.update(unfetched if times else {})
-    if times is not False:
+        failures.update(unfetched if times is AgePrecision.EXACT else {})
+    if times is not AgePrecision.NONE:
         lags = with_transactions(cluster, lags, deadline)
     return FoundGroups(lags, failures, cluster.cluster_id)
 
 
-def times_for(selection: GroupSelection, times: bool | None) -> bool | None:
-    """Return `times`, but by default True for groups that are selected by their names."""
+def times_for(selection: GroupSelection, times: AgePrecision) -> AgePrecision:
+    """Return `times`, but EXACT in place of ESTIMATED for groups that are selected by their names."""
     is_named = bool(selection.names) and not any(map(is_pattern, selection.names))
-    return True if times is None and is_named else times
+    return AgePrecision.EXACT if times is AgePrecision.ESTIMATED and is_named else times
 
 
 def _groups_and_positions(

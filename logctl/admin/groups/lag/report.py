@@ -8,7 +8,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag.alerts import Alerts, worst_first
 from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.rules import LagLimits
@@ -32,7 +32,7 @@ def lag_poller(
     limits: Alerts,
     *,
     summary: bool,
-    times: bool | None,
+    times: AgePrecision,
     span_s: float | None,
     patience_s: float | None,
     batch_jobs: Callable[[Cluster, int], Collection[str]],

@@ -11,7 +11,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups
 from logctl.admin.groups.lag.alerts import Alerts, FailOn
 from logctl.admin.groups.lag.listing import group_item
-from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, PartitionLag
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict
 from logctl.admin.wording import counted, listed
@@ -28,7 +28,7 @@ _Position = tuple[str, str, int, int | None]
 """Group, topic, partition, and the last stable offset if that has to move."""
 
 
-def sample_for(session: Session, monitor: LagMonitor, span_s: float, times: bool | None) -> FoundGroups:
+def sample_for(session: Session, monitor: LagMonitor, span_s: float, times: AgePrecision) -> FoundGroups:
     """Sample the lag at even intervals over `span_s`, and return the last sample."""
     intervals = max(1, min(_MAX_INTERVALS, int(span_s / _MIN_INTERVAL_S)), int(span_s / _MAX_PAUSE_S))
     began_s = time.monotonic()
@@ -45,7 +45,7 @@ def sample_until_judged(
     monitor: LagMonitor,
     lags: FoundGroups,
     limits: Alerts,
-    times: bool | None,
+    times: AgePrecision,
     at_most_s: float = math.inf,
 ) -> FoundGroups:
     """Go on from the sample `lags` until each of its partitions has had a verdict, and each open transaction has ended

@@ -66,8 +66,10 @@ class UnreadRecords:
         """Begin a sample with at most `limit` fetches. `ends`: the last stable offset behind each position. Results at
         other positions, and outside `topics`, are dropped."""
         self._ends, self._limit, self.asked, self.failures = ends, limit, set(), {}
-        self.fetched = {at: record for at, record in self.fetched.items() if at in ends and at[0] in topics}
-        self.empty_until = {at: end for at, end in self.empty_until.items() if ends.get(at) == end and at[0] in topics}
+        self.fetched = {at: record for at, record in self.fetched.items() if at in ends and at.topic in topics}
+        self.empty_until = {
+            at: end for at, end in self.empty_until.items() if ends.get(at) == end and at.topic in topics
+        }
 
     def fetch(self, cluster: Cluster, positions: Iterable[Position], deadline: Deadline) -> None:
         """Fetch at the positions that have no result, once in a sample."""
@@ -91,14 +93,14 @@ class UnreadRecords:
         while positions and not deadline.expired:
             from logctl.admin.records.sample import Span, glance
 
-            turn: dict[TopicPartition, Position] = {at[:2]: at for at in reversed(positions)}
-            spans = {place: Span(at[2], ends[at]) for place, at in turn.items()}
+            turn: dict[TopicPartition, Position] = {at.partition: at for at in reversed(positions)}
+            spans = {place: Span(at.offset, ends[at]) for place, at in turn.items()}
             samples = glance(cluster, spans, deadline, single_rounds=single_rounds)
             single_rounds = max(0, single_rounds - max(map(len, cluster.by_leader(turn).values())))
             for place, sample in samples.found.items():
                 self._keep(turn[place], ends[turn[place]], sample)
             failures.update((f"{topic}-{number}", error) for (topic, number), error in samples.failures.items())
-            positions = [at for at in positions if turn[at[:2]] != at and at[:2] not in samples.failures]
+            positions = [at for at in positions if turn[at.partition] != at and at.partition not in samples.failures]
         if positions and not failures:
             failures["records"] = DeadlineExceeded("fetching records to measure the lag in seconds timed out")
 
@@ -109,12 +111,12 @@ class UnreadRecords:
         left = dict(ends)
         by_leader: dict[int, list[Position]] = {}
         for at in ends:
-            [leader] = cluster.by_leader([at[:2]])
+            [leader] = cluster.by_leader([at.partition])
             by_leader.setdefault(leader, []).append(at)
 
         def fetch(positions: Iterable[Position | None]) -> None:
-            turn = {at[:2]: at for at in positions if at}
-            spans = {place: Span(at[2], ends[at]) for place, at in turn.items()}
+            turn = {at.partition: at for at in positions if at}
+            spans = {place: Span(at.offset, ends[at]) for place, at in turn.items()}
             for place, sample in first_batches(cluster, spans, deadline).items():
                 self._keep(turn[place], left.pop(turn[place]), sample)
 

@@ -23,7 +23,7 @@ from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.declared import allowed_delays
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.probes import ClusterProbes
@@ -199,7 +199,7 @@ class ClusterReader:
         rows = (row for lag in reading.lags for row in lag.partitions if row.committed is not None)
         if OFFSETS in reading.failures and any(row.lag is None for row in rows):
             reading.note(TIME_LAG, {OFFSETS: reading.failures[OFFSETS][0]})
-        times = None if TIME_LAG in reading.parts else False
+        times = AgePrecision.ESTIMATED if TIME_LAG in reading.parts else AgePrecision.NONE
         with reading.step(TIME_LAG):
             reading.lags, failures = self._topic_worker.run(
                 lambda cluster, limit: self._groups.read_ages(cluster, reading.lags, limit, times), deadline.left_s

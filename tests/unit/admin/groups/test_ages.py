@@ -9,7 +9,7 @@ from support.fakes.scripted_logs import ScriptedLogs
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import ages, estimates
 from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN, group_item
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.client.admin.group_kinds import Group, Member
@@ -39,7 +39,7 @@ class Site:
                 partition.add(b"x", timestamp=self.now_ms)
             self.now_ms += 1000
 
-    def ages(self, *lags, member=MEMBER, times=None):
+    def ages(self, *lags, member=MEMBER, times=AgePrecision.ESTIMATED):
         """Sample the group with these lags, and return its ages in seconds, with '~' before an estimate."""
         rows = tuple(
             PartitionLag("t", number, log.end - lag, -1, "", 0, log.end, log.end, member)
@@ -106,7 +106,7 @@ def test_an_estimate_does_not_stay_the_oldest_age(site):
 
 
 def test_named_groups_few_positions_and_the_option_give_exact_ages(site, monkeypatch):
-    assert site.ages(5, 8, times=True) == "5 8"
+    assert site.ages(5, 8, times=AgePrecision.EXACT) == "5 8"
     site.watch("g")
     assert site.ages(5, 8) == "5 8"
     site.watch("g*")
@@ -122,7 +122,7 @@ def test_a_limit_of_fetches_takes_the_oldest_record_first(site):
 
 def test_without_the_right_to_read_only_possible_markers_have_no_age(site):
     site.logs.troubles = [errors.TOPIC_AUTHORIZATION_FAILED] * 99
-    assert site.ages(5, 350, 1, times=True) == "~5 ~350 -"
+    assert site.ages(5, 350, 1, times=AgePrecision.EXACT) == "~5 ~350 -"
 
 
 @pytest.mark.parametrize("timestamp", [-1, 2**50])

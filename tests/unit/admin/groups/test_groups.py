@@ -10,6 +10,7 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster, topic_id
 
 from logctl.admin.groups.groups import GroupSelection, describe_groups, list_groups
+from logctl.admin.groups.lag.measure import AgePrecision
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.coordinators import Coordinators
@@ -336,5 +337,5 @@ def test_a_type_that_the_cluster_s_features_are_too_old_for_has_no_groups() -> N
 def test_a_group_that_a_former_coordinator_still_lists_is_read_from_the_present_coordinator(former) -> None:
     with Groups({"billing": 2}, {"orders": [1]}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.brokers[former].answer("ListGroups", lambda request, version: scripted.listed(2))
-        [lag] = lag_of_groups(Cluster(client), GroupSelection(), Deadline(30.0), times=False).groups
+        [lag] = lag_of_groups(Cluster(client), GroupSelection(), Deadline(30.0), times=AgePrecision.NONE).groups
         assert (lag.total, scripted.brokers[former].count("OffsetFetch")) == (END - COMMITTED, 0)

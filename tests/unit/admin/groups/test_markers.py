@@ -6,7 +6,7 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
-from logctl.admin.groups.markers import MarkerFilter
+from logctl.admin.groups.markers import MarkerFilter, Position
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -27,7 +27,7 @@ class Sampled(ScriptedLogs):
         """The number of partitions without unread records, and of those that were fetched."""
         asked = self.cluster.brokers[1].asked
         asked.clear()
-        ends = {("t", number, 0): partition.end for number, partition in enumerate(self.partitions)}
+        ends = {Position("t", number, 0): partition.end for number, partition in enumerate(self.partitions)}
         found = self._markers.without_records(self._cluster, ends, Deadline(60))
         return len(found), sum(len(request.topics[0].partitions) for api, _, request in asked if api == "Fetch")
 
