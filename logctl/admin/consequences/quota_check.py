@@ -16,7 +16,6 @@ from logctl.admin.topics.byte_rates import write_rates
 from logctl.admin.topics.recent_batches import largest_batches
 from logctl.client.admin.clients import ClientFilter
 from logctl.client.description import Trait, has_trait
-from logctl.security.quotas import IP
 
 _ABSENCES_SHOWN: Final = 3
 
@@ -33,7 +32,7 @@ class QuotaCheck:
         self._limits = {
             subject: {key: value for key, value in limits.items() if value}
             for subject, limits in changed.items()
-            if any(limits.values()) and subject.parts[0][0] != IP
+            if any(limits.values()) and not subject.is_address
         }
         self.obstacles = {
             subject: obstacle

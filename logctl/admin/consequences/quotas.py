@@ -136,7 +136,7 @@ def _scope_text(subject: Subject) -> str:
     defaults = " and ".join(_NOUNS.get(kind, kind) for kind, name in subject.parts if name is None)
     if defaults:
         return f"each {defaults} separately" + (f" of {named}" if named else "")
-    return f"all {'connections from' if subject.parts[0][0] == IP else 'clients of'} {named} together"
+    return f"all {'connections from' if subject.is_address else 'clients of'} {named} together"
 
 
 def _rivals(subject: Subject, key: str, quotas: QuotaLimits) -> tuple[list[Subject], list[Subject]]:
@@ -165,7 +165,7 @@ def _includes(outer: Subject, inner: Subject) -> bool:
 
 def _rank(subject: Subject) -> int:
     """Return the subject's place in the order of precedence; the lowest wins."""
-    names = address(UNNAMED) if subject.parts[0][0] == IP else client(UNNAMED, UNNAMED)
+    names = address(UNNAMED) if subject.is_address else client(UNNAMED, UNNAMED)
     shape: QuotaEntity = tuple((kind, None if name is None else UNNAMED) for kind, name in subject.parts)
     order = [in_order(entity) for entity in precedence(names)]
     return order.index(shape) if shape in order else len(order)

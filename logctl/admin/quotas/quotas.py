@@ -82,6 +82,10 @@ class Subject(NamedTuple):
     def resource(self) -> Resource:
         return Resource("quota", str(self))
 
+    @property
+    def is_address(self) -> bool:
+        return self.parts[0][0] == "ip"
+
     def has(self, parts: Iterable[tuple[str, str | None]]) -> bool:
         """Return whether the subject has all these parts; an address counts in any spelling."""
         return set(normalized(tuple(parts))) <= set(normalized(self.parts))
@@ -267,7 +271,7 @@ class ChangeQuota(NamedTuple):
         self.subject.check()
         if not self.changes:
             raise UsageError("no quota limit was given", f"valid limits: {', '.join(LIMITS)}")
-        of_address = self.subject.parts[0][0] == "ip"
+        of_address = self.subject.is_address
         for key in self.changes:
             check_key(key)
             if (key == "connection_creation_rate") != of_address:
@@ -334,7 +338,7 @@ def _aims(request: ChangeQuota) -> dict[str, Any]:
 
 def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
     """Return the subject with its address spelt as the cluster has it, so that an address never gets two quotas."""
-    if subject in stored or subject.parts[0][0] != "ip":
+    if subject in stored or not subject.is_address:
         return subject
     return next((other for other in stored if normalized(other.parts) == normalized(subject.parts)), subject)
 
