@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.changes.config_values import is_true
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
     users, default = settings.get(SUPER_USERS, ""), settings.get(ALLOW_WITHOUT_ACL, "false")
     return AuthorizerSettings(
         None if users is None else frozenset(name.strip() for name in users.split(";") if name.strip()),
-        None if default is None else default.strip().lower() == "true",
+        None if default is None else is_true(default),
         doubt=doubt,
     )
 

@@ -54,3 +54,16 @@ def unset_value_term(entity_kind: str) -> str:
     """Return what messages call the value that applies once a setting is unset. A broker falls back to the cluster-wide
     value and then to its configuration file, before the default."""
     return "inherited value" if entity_kind in ("broker", "all") else "default"
+
+
+def is_true(value: object) -> bool:
+    """Return whether brokers read the value of a setting as true."""
+    return str(value).strip().lower() == "true"
+
+
+def as_integer(value: object) -> int | None:
+    """Return the value as an integer, or None for any other value."""
+    try:
+        return int(str(value))
+    except ValueError:
+        return None

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.config_values import as_integer
 from logctl.client.admin.configs import Entity
 
 OTHER_TOPICS: Final = ""
@@ -32,10 +33,7 @@ class TopicState(NamedTuple):
 
     def number(self, name: str) -> int | None:
         """Return a setting as an integer; None if the value is unknown or no integer."""
-        try:
-            return int(self.setting(name) or "")
-        except ValueError:
-            return None
+        return as_integer(self.setting(name))
 
     @property
     def settings(self) -> dict[str, str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from logctl.admin.changes.config_values import entries_of
+from logctl.admin.changes.config_values import as_integer, entries_of, is_true
 from logctl.admin.changes.topic_transition import TopicTransition
 from logctl.admin.configs.inheritance import BROKER_SETTINGS
 from logctl.admin.listings.units import duration_text, size_text
@@ -27,9 +27,7 @@ POLICY: Final = "cleanup.policy"
 
 def _limit(text: str) -> float:
     """The number; infinite for a negative one, and for what is none: the cluster will refuse it."""
-    try:
-        number = int(text)
-    except ValueError:
+    if (number := as_integer(text)) is None:
         return _UNLIMITED
     return _UNLIMITED if number < 0 else number
 
@@ -74,7 +72,7 @@ def record_losses(transition: TopicTransition) -> Iterator[str]:
 
 def ends_tiering(transition: TopicTransition) -> bool:
     states = transition.before or transition.after, transition.after
-    was_tiered, is_tiered = (str(state.setting(TOPIC_SWITCH)).strip().lower() == "true" for state in states)
+    was_tiered, is_tiered = (is_true(state.setting(TOPIC_SWITCH)) for state in states)
     return was_tiered and not is_tiered
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
+from logctl.admin.changes.config_values import is_true
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
@@ -20,7 +21,6 @@ from logctl.admin.groups.dead_letters import (
     DeadLetterSetup,
     DeadLetterTopic,
     compacts,
-    is_true,
     read_setup,
     topic_states,
 )

@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.config_values import is_true
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.topic_transition import TopicTransition, net_transitions
@@ -30,7 +31,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.service_topics import service_topics
-from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
+from logctl.admin.topics.tier_status import PartitionTier, TopicTier, remote_parts, tier_status
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, leaders_of

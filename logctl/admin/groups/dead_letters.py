@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Final, Literal, NamedTuple
 
+from logctl.admin.changes.config_values import is_true
 from logctl.client.admin.configs import Entity, describe_each, group_values, topic_configs
 from logctl.client.capabilities import versions_request
 from logctl.client.deadline import Deadline
@@ -129,8 +130,3 @@ def topic_states(
 def compacts(policy: object) -> bool:
     """Return whether a value of cleanup.policy includes compaction."""
     return "compact" in str(policy)
-
-
-def is_true(value: object) -> bool:
-    """Return whether brokers read the value of a setting as true."""
-    return str(value).strip().lower() == "true"

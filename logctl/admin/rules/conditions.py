@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.config_values import as_integer
 from logctl.admin.expressions.comparisons import check_comparisons
 from logctl.admin.expressions.expressions import CelNotInstalled, Expression, FaultyExpression, expression
 from logctl.admin.expressions.shapes import ANY_KEY, shape_of_value
@@ -129,7 +130,7 @@ def _holds(condition: Expression, topic: TopicValues) -> bool:
         setting_first = rf"""{name}['"\])\s]*([=!<>]+|in\s*\[([^\]]*,)?)\s*['"]?(-1|0)\b"""
         setting_last = rf"""-1['"]?\s*[=!]=\s*[\w.(\['"]*{name}"""
         expects_sign = re.search(f"{setting_first}|{setting_last}", condition.text)
-        if (_whole_number(configs.get(name)) or 0) < 0 and not expects_sign:
+        if (as_integer(configs.get(name)) or 0) < 0 and not expects_sign:
             configs[name] = str(UNLIMITED)
     fields = {name: topic[name] for name in _SAMPLE if name in topic}
     fields |= {field: _typed(field, configs[name]) for field, name in _SETTING_FIELDS.items() if name in configs}
@@ -162,20 +163,12 @@ def _missing(condition: Expression, topic: TopicValues) -> list[str]:
 def _typed(field: str, text: str) -> object:
     if field == "tiered":
         return text.lower() == "true"
-    return ",".join(sorted(text.replace(" ", "").split(","))) if field == "cleanup_policy" else _whole_number(text)
-
-
-def _whole_number(value: object) -> int | None:
-    """Return the value as an integer, or None for any other value."""
-    try:
-        return int(str(value))
-    except ValueError:
-        return None
+    return ",".join(sorted(text.replace(" ", "").split(","))) if field == "cleanup_policy" else as_integer(text)
 
 
 def magnitude(value: object) -> int | None:
     """Return a number for comparisons, in which a negative value stands for no limit."""
-    number = _whole_number(value)
+    number = as_integer(value)
     return UNLIMITED if number is not None and number < 0 else number
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from logctl.admin.changes.action import action
+from logctl.admin.changes.config_values import is_true
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Risk
@@ -21,7 +22,7 @@ from logctl.admin.configs.effects import setting_effects
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.tier.listing import limits_text
-from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_true, topic_tier
+from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.common.errors import LogctlError
 from logctl.tier.names import SWITCH_SETTING, TOPIC_SWITCH

@@ -23,6 +23,7 @@ from dataclasses import dataclass, field
 from threading import Lock
 from typing import Final
 
+from logctl.admin.changes.config_values import is_true
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
@@ -101,7 +102,7 @@ def verify_tier(
 
 
 def _is_tiered(topic: Topic) -> bool:
-    return (topic.configs or {}).get("remote.storage.enable", "").strip().lower() == "true"
+    return is_true((topic.configs or {}).get("remote.storage.enable"))
 
 
 class TierVerifier:

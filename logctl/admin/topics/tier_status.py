@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.changes.config_values import as_integer, is_true
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.log_dirs import leader_sizes
@@ -202,7 +203,7 @@ def tiered_topics(
 
 def topic_tier(name: str, values: Mapping[str, str | None]) -> TopicTier:
     """Build a TopicTier from the values of a topic's settings."""
-    local_ms, local_bytes, total_ms, total_bytes = (_whole(values.get(limit)) for limit in _LIMITS)
+    local_ms, local_bytes, total_ms, total_bytes = (as_integer(values.get(limit)) for limit in _LIMITS)
     return TopicTier(
         name,
         not is_true(values.get(COPY_DISABLE)),
@@ -211,17 +212,6 @@ def topic_tier(name: str, values: Mapping[str, str | None]) -> TopicTier:
         total_ms,
         total_bytes,
     )
-
-
-def is_true(text: str | None) -> bool:
-    return (text or "").strip().lower() == "true"
-
-
-def _whole(text: str | None) -> int | None:
-    try:
-        return int(text or "")
-    except ValueError:
-        return None
 
 
 # ---- nodes of logctl ----

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
+from logctl.admin.changes.config_values import is_true
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.health.causes.evidence import LocalRetention, RetentionRules
 from logctl.admin.health.causes.tier import is_upload_stuck
-from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, tier_status, topic_tier
+from logctl.admin.topics.tier_status import COPY_DISABLE, tier_status, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
