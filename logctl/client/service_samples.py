@@ -47,8 +47,7 @@ def sample_topics(
             if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 continue
             name, counts[topic.name] = topic.name, len(topic.partitions)
-            bounds = enumerate(zip(held.first.of(name), held.end.of(name), strict=False))
-            known = {number: (first, end) for number, (first, end) in bounds if first is not None and end is not None}
+            known = held.spans(name)
             filled = {number: (first, end) for number, (first, end) in known.items() if first < end}
             if topic.error_code:
                 sampler.failures[name] = refusal(f"topic {name}", topic.error_code, name=name)

@@ -161,8 +161,7 @@ def _held(session: Session, topics: Sequence[str]) -> dict[str, _Spans]:
     offsets = edges(session.cluster, numbers, session.deadline)
     held = {}
     for topic, partitions in numbers.items():
-        pairs = enumerate(zip(offsets.first.of(topic), offsets.end.of(topic), strict=False))
-        spans = {(topic, n): (first, end) for n, (first, end) in pairs if first is not None and end is not None}
+        spans = {(topic, number): span for number, span in offsets.spans(topic).items()}
         if len(spans) == len(partitions):
             held[topic] = spans
     return held

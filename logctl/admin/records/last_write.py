@@ -37,8 +37,7 @@ def last_writes(
     writes: dict[str, LastWrite] = {}
     held: dict[str, dict[TopicPartition, tuple[int, int]]] = {}
     for topic, count in partition_counts.items():
-        pairs = zip(offsets.first.of(topic), offsets.end.of(topic), strict=False)
-        spans = [(first, end) for first, end in pairs if first is not None and end is not None]
+        spans = offsets.spans(topic).values()
         if len(spans) < count:
             writes[topic] = LastWrite(doubt="a partition did not report its offsets")
         elif filled := {(topic, number): span for number, span in enumerate(spans) if span[0] < span[1]}:

@@ -130,11 +130,7 @@ def open_scans(
         lambda: search_times(cluster, homes, times_ms, deadline.at_most(deadline.left_s / 2)),
     )
     scans, starts = {}, {}
-    for number, (first, end) in enumerate(
-        zip(offsets.first.of(OFFSETS_TOPIC), offsets.end.of(OFFSETS_TOPIC), strict=False)
-    ):
-        if first is None or end is None:
-            continue
+    for number, (first, end) in offsets.spans(OFFSETS_TOPIC).items():
         at = OFFSETS_TOPIC, number
         scans[at] = OffsetsScan(homes[at], first, end)
         if since_ms is not None and (spot := answers[at][0]):

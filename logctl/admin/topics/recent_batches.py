@@ -39,11 +39,10 @@ def _tails(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dic
     numbers = {topic.name: range(len(topic.partitions)) for topic in cluster.refresh(deadline, topics).topics}
     offsets, tails = edges(cluster, numbers, deadline), {}
     for topic in topics:
-        pairs = enumerate(zip(offsets.first.of(topic), offsets.end.of(topic), strict=False))
-        if spans := [(number, first, end) for number, (first, end) in pairs if first is not None and end is not None]:
+        if spans := offsets.spans(topic):
             tails[topic] = [
                 FetchCursor((topic, number), max(first, end - _OFFSETS), end)
-                for number, first, end in spans
+                for number, (first, end) in spans.items()
                 if first < end
             ]
     return tails

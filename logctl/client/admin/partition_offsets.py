@@ -112,6 +112,11 @@ class Edges(NamedTuple):
             pass
         return self.first.at(topic, partition), self.stable.at(topic, partition), self.end.at(topic, partition)
 
+    def spans(self, topic: str) -> dict[int, tuple[int, int]]:
+        """Return the start and end offsets of a topic's partitions, by number, where both are known."""
+        pairs = enumerate(zip(self.first.of(topic), self.end.of(topic), strict=False))
+        return {number: (first, end) for number, (first, end) in pairs if first is not None and end is not None}
+
 
 class _RepeatedRequest:
     """Stands in for a request, which it encodes once for each version."""
