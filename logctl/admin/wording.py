@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 
 def counted(number: int, noun: str) -> str:
@@ -16,6 +16,11 @@ def listed(names: Iterable[object], shown: int = 3) -> str:
     texts = [str(name) for name in names]
     more = f" and {len(texts) - shown:,} more" if len(texts) > shown else ""
     return ", ".join(texts[:shown]) + more
+
+
+def with_noun(noun: str, names: Collection[object], shown: int = 3) -> str:
+    """'topic a', 'topics a, b, c and 4 more'."""
+    return f"{noun}{'' if len(names) == 1 else 's'} {listed(names, shown)}"
 
 
 def with_letters(name: str) -> str:

@@ -36,7 +36,7 @@ from logctl.admin.compaction.superseded import KeySearch, find_uncompacted
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import listed
+from logctl.admin.wording import with_noun
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
@@ -237,7 +237,7 @@ def _close_segments(markers: MarkerWriter, partitions: Sequence[TopicPartition],
 
 def partitions_text(numbers: Sequence[int]) -> str:
     """Return 'partition 1' or 'partitions 1, 2'."""
-    return f"partition{'s' * (len(numbers) > 1)} {listed(numbers, 10)}"
+    return with_noun("partition", numbers, 10)
 
 
 def partitions_left(topic: str, numbers: Sequence[int], reason: str, advice: str) -> Remains:

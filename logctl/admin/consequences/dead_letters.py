@@ -25,7 +25,7 @@ from logctl.admin.groups.dead_letters import (
     topic_states,
 )
 from logctl.admin.groups.groups import GroupSelection, served_groups
-from logctl.admin.wording import listed
+from logctl.admin.wording import with_noun
 from logctl.client.admin.configs import existing, group_values
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import fetch_share_starts
@@ -114,7 +114,7 @@ def of_dead_letters(plan: Plan, session: Session) -> Iterator[Consequence]:
         effect = "archive rejected and exhausted records without dead letters"
         if checked.fault == "read-by-group":
             effect = "get each dead letter as a new record, which may fail again without end"
-        subject = f"{'group' if len(groups) == 1 else 'groups'} {listed(groups, 5)}"
+        subject = with_noun("group", groups, 5)
         message = f"{subject} will {effect}: after this change, {detail}"
         is_named = any(group in planned.groups for group in groups)
         advice = (

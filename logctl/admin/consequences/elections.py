@@ -13,7 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partitions
 from logctl.admin.topics.elections import loss_sentence
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, listed, with_noun
 from logctl.client.admin.storage import describe_damage
 
 _NAMED_MAX: Final = 10
@@ -58,7 +58,7 @@ def of_unclean_elections(plan: Plan, session: Session) -> Iterator[Consequence]:
         for broker in {*partition.isr, *(partition.elr or ())} - metadata.brokers.keys() or partition.replicas
     }
     stopped = sorted(complete - metadata.brokers.keys())
-    brokers = f"{'broker' if len(stopped) == 1 else 'brokers'} {listed(stopped, 10)}"
+    brokers = with_noun("broker", stopped, 10)
     advice = f"to keep the records, start {brokers} instead" if stopped else ""
     partitions = list(map(place_text, places))
     yield warning("unclean-election", loss_sentence(places), advice, partitions=partitions, stopped_brokers=stopped)

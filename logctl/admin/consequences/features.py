@@ -9,7 +9,7 @@ from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, served_groups
-from logctl.admin.wording import listed
+from logctl.admin.wording import listed, with_noun
 
 _GROUP_TYPES: Final = {"group.version": "consumer", "share.version": "share", "streams.version": "streams"}
 
@@ -29,7 +29,7 @@ def of_features(plan: Plan, session: Session) -> Iterator[Consequence]:
         if groups := sorted(group.name for group in served.groups if group.kind.lower() == protocol):
             message = (
                 f"without {feature}, Apache Kafka refuses the {protocol} group protocol, which is used by "
-                f"{'group' if len(groups) == 1 else 'groups'} {listed(groups, 5)}"
+                f"{with_noun('group', groups, 5)}"
             )
             advice = "first restart their consumers with group.protocol=classic" if protocol == "consumer" else ""
             yield warning("protocol-disabled", message, advice, feature=feature, groups=groups)

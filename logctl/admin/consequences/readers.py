@@ -11,7 +11,7 @@ from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.unread_count import Spans, count_unread
 from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.usage.topic_readers import FoundReaders, TopicReader, topic_readers
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, listed, with_noun
 from logctl.common.errors import AccessDenied, LogctlError
 
 _GROUPS_SHOWN: Final = 5
@@ -99,7 +99,7 @@ class GroupPositions:
 
 def groups_text(names: Collection[str]) -> str:
     """Return 'group a' or 'groups a, b', and count the groups after the first few."""
-    return f"{'group' if len(names) == 1 else 'groups'} {listed(names, _GROUPS_SHOWN)}"
+    return with_noun("group", names, _GROUPS_SHOWN)
 
 
 def reason_of(failures: list[LogctlError]) -> str:

@@ -32,7 +32,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, remote_parts, tier_status
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, listed, with_noun
 from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, leaders_of
 from logctl.client.admin.log_dirs import describe_log_dirs
@@ -90,7 +90,7 @@ def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         if any(topic.own.get(name, "").isdecimal() for name in edited.intersection(LIMITS))
         if "delete" not in (topic.setting(POLICY) or "delete")
     ):
-        named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+        named = with_noun("topic", topics)
         message = f"retention.ms and retention.bytes have no effect on {named}: {POLICY} does not include delete"
         advice = f"set {POLICY}=compact,delete to also delete old records, including the latest record of a key"
         if any(topic.startswith("_") for topic in topics) or service_topics(session.cluster, topics, session.deadline):

@@ -13,7 +13,7 @@ from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.topics.min_isr import tolerance_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, listed, with_noun
 from logctl.client.description import Support, Trait, description_of
 
 _MIN_ISR: Final = "min.insync.replicas"
@@ -43,7 +43,7 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield Consequence(
                 "write-tolerance",
                 Severity.WARNING if is_harmful else Severity.NOTE,
-                f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}: {_described(factor, minimum)}",
+                f"{with_noun('topic', topics)}: {_described(factor, minimum)}",
                 {"topics": topics, "replication_factor": factor, "min_insync_replicas": minimum},
                 f"keep {_MIN_ISR} below the replication factor" if is_harmful else "",
             )

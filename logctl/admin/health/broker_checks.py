@@ -18,7 +18,7 @@ from logctl.admin.moves.throttles import Throttles
 from logctl.admin.nodes.cluster_view import ClusterView, unanswered
 from logctl.admin.topics.disk_room import has_ample_room
 from logctl.admin.transactions.blocking import BlockingTransaction
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, with_noun
 from logctl.client.admin.log_dirs import BrokerLogDir
 
 _USUAL_TRANSACTION_MS: Final = 60_000
@@ -211,4 +211,4 @@ def open_transactions(view: ClusterView, limits: HealthThresholds) -> Iterator[H
 
 
 def _brokers(ids: Sequence[int]) -> str:
-    return ("broker " if len(ids) == 1 else "brokers ") + first_ten(ids)
+    return with_noun("broker", ids, 10)

@@ -15,10 +15,10 @@ from logctl.admin.health.findings import (
     HealthFinding,
     HealthThresholds,
     finding_of,
-    first_ten,
 )
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.cluster_view import ClusterView
+from logctl.admin.wording import with_noun
 from logctl.client.admin.builds import nodes_by_build
 
 _REMEDY = (
@@ -47,4 +47,4 @@ def mixed_builds(view: ClusterView, limits: HealthThresholds) -> Iterator[Health
 
 
 def _nodes(ids: Sequence[int]) -> str:
-    return ("node " if len(ids) == 1 else "nodes ") + first_ten(ids)
+    return with_noun("node", ids, 10)

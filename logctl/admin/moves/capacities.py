@@ -14,7 +14,7 @@ from math import isclose
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import listed
+from logctl.admin.wording import with_noun
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.routing import ClusterBroker
 
@@ -240,4 +240,4 @@ def _beside_other_files(
 
 
 def _named(brokers: Collection[int]) -> str:
-    return f"broker{'s' * (len(brokers) > 1)} {listed(sorted(brokers))}"
+    return with_noun("broker", sorted(brokers))

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.wording import listed
+from logctl.admin.wording import with_noun
 from logctl.wire.log_ends import LogCondition, lacks_committed, longest
 
 if TYPE_CHECKING:
@@ -73,4 +73,4 @@ def why_leaderless(partitions: Iterable[LeaderlessPartition]) -> str:
     incomplete = sorted({broker for partition in partitions for broker in partition.incomplete})
     if not incomplete:
         return reason
-    return f"{'broker' if len(incomplete) == 1 else 'brokers'} {listed(incomplete)} lost records, and {reason}"
+    return f"{with_noun('broker', incomplete)} lost records, and {reason}"

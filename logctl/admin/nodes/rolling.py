@@ -25,7 +25,7 @@ from logctl.admin.changes.hidden_topics import HiddenTopics, hidden_text, read_h
 from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.nodes.cluster_view import look
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, with_noun
 from logctl.client.admin.cluster import broker_metadata, probe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connection.link import Address, Link, NotOffered
@@ -114,8 +114,7 @@ def blocked_by(
 
 
 def _partitions_text(found: Counter[str]) -> str:
-    noun = "topic" if len(found) == 1 else "topics"
-    return f"{counted(found.total(), 'partition')} of {noun} {listed(sorted(found), 5)}"
+    return f"{counted(found.total(), 'partition')} of {with_noun('topic', sorted(found), 5)}"
 
 
 def _unchecked(hidden: list[str]) -> list[str]:

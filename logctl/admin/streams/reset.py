@@ -26,6 +26,7 @@ from logctl.admin.groups.streams_status import topology_change_advice
 from logctl.admin.listings.units import time_reading
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.topics.changes import DeleteTopics
+from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import STREAMS
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
@@ -78,7 +79,9 @@ class ApplicationResetRequest(NamedTuple):
         inputs = inputs or self._committed_inputs(application, hidden.inputs)
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
-            warnings.append(f"the committed offsets of these Kafka Streams input topics are not reset: {_some(left)}")
+            warnings.append(
+                f"the committed offsets of these Kafka Streams input topics are not reset: {listed(left)}", _NAMED
+            )
         if application.group is not None and application.group.kind == STREAMS:
             warnings.append(
                 f"the reset keeps the topology of streams group {self.name}; {topology_change_advice(self.name)}"
@@ -143,18 +146,14 @@ def choose_topics(
         )
     if left := [topic for topic in internal if topic not in deleted]:
         warnings.append(
-            f"the reset keeps these internal topics of Kafka Streams application {application.name}: {_some(left)}"
+            f"the reset keeps these internal topics of Kafka Streams application {application.name}: {listed(left, _NAMED)}"
         )
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
         warnings.append(
-            f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: {_some(topics)}"
+            f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: {listed(topics, _NAMED)}"
         )
     return deleted, warnings
-
-
-def _some(names: Sequence[str]) -> str:
-    return ", ".join(names[:_NAMED]) + (f" and {len(names) - _NAMED} more" if len(names) > _NAMED else "")
 
 
 def _not_internal(application: StreamsApplication, flag: str, pattern: str) -> OperationFailed:
@@ -168,7 +167,7 @@ def _not_internal(application: StreamsApplication, flag: str, pattern: str) -> O
 
 def _undecided(application: StreamsApplication, topics: Sequence[str]) -> OperationFailed | AccessDenied:
     name, owners = application.name, application.internal
-    doubts = _some([f"{topic} ({owners[topic].doubt})" for topic in topics])
+    doubts = listed([f"{topic} ({owners[topic].doubt})" for topic in topics], _NAMED)
     kind = AccessDenied if any(owners[topic].denied for topic in topics) else OperationFailed
     return kind(
         f"these topics might not be internal topics of Kafka Streams application {name}: {doubts}",
@@ -179,7 +178,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
 
 def _running(name: str, members: Sequence[str]) -> OperationFailed:
     return OperationFailed(
-        f"Kafka Streams application {name} has active members: {_some(list(dict.fromkeys(members)))}",
+        f"Kafka Streams application {name} has active members: {listed(list(dict.fromkeys(members)), _NAMED)}",
         "stop all instances of the Kafka Streams application; they stay in the group until their sessions time out "
         "or --force removes them",
     )

@@ -19,7 +19,7 @@ from logctl.admin.groups.stored_offsets import StoredOffset, positions_of
 from logctl.admin.listings.units import duration_text
 from logctl.admin.records.sample import Span, glance
 from logctl.admin.timeline.end_search import search_times
-from logctl.admin.wording import listed
+from logctl.admin.wording import with_noun
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.group_kinds import topics_read
 from logctl.client.admin.log_dirs import leader_sizes
@@ -216,4 +216,4 @@ def _keeps_up(topic: str, commits: Iterable[StoredOffset], logs: _Logs) -> bool:
 
 def _named(topics: Iterable[str]) -> str:
     names = sorted({*topics})
-    return f"topic{'s' * (len(names) > 1)} {listed(names)}"
+    return with_noun("topic", names)

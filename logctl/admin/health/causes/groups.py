@@ -30,7 +30,7 @@ from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.plugins import hooks
-from logctl.admin.wording import counted, listed
+from logctl.admin.wording import counted, listed, with_noun
 from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
@@ -493,7 +493,7 @@ def _lost(backlog: Backlog) -> Cause | None:
         "critical" if backlog.members else "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} has lost unread records",
-        f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
+        f"{counted(lost, 'record')} of {with_noun('topic', numbers)} "
         f"deleted before being read by group {backlog.group}",
         hint=hint,
         effects=_partition_effects(behind),

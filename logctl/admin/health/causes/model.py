@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.plugins import plugins
-from logctl.admin.wording import listed
+from logctl.admin.wording import with_noun
 from logctl.common.system import shell_words
 
 _DECLARED: Final = [kind for plugin in plugins() if plugin.check for kind in plugin.check.cause_kinds]
@@ -172,7 +172,7 @@ def undone_plan(remedy: Mapping[str, Any]) -> str | None:
 def brokers_text(ids: Iterable[int]) -> str:
     """'broker 2', 'brokers 1, 2, 3'."""
     ordered = sorted(ids)
-    return f"{'broker' if len(ordered) == 1 else 'brokers'} {listed(ordered, 5)}"
+    return with_noun("broker", ordered, 5)
 
 
 def positional(name: str) -> list[str]:
