@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import cache
 from typing import Final
 
 from logctl.admin.changes.snapshot import Partition, Topic
@@ -13,7 +14,6 @@ from logctl.admin.health.findings import (
     finding_of,
     first_ten,
 )
-from logctl.admin.health.rack_spread import crowded_partitions
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
@@ -184,3 +184,23 @@ def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[
         sentence = f"{count} cannot be written (some share groups cannot acknowledge records): {first_ten(unwritable)}"
         hint = f"start the brokers that hold the replicas of {SHARE_STATE_TOPIC}"
         yield finding_of(FindingSeverity.CRITICAL, f"topic {SHARE_STATE_TOPIC}", sentence, hint)
+
+
+def crowded_partitions(view: ClusterView) -> Iterator[tuple[str, list[int]]]:
+    """Yield, by topic, the partitions whose replicas are in fewer racks than the cluster allows.
+
+    A rack is available if it has a running broker that is not cordoned. Partitions that are moving, or
+    have a replica on a broker that is down or has no rack, are not judged."""
+    racks = {broker.node_id: broker.rack for broker in view.brokers.values() if broker.rack is not None}
+    cordoned = {broker for broker, log_dirs in view.log_dirs.items() if all(entry.cordoned for entry in log_dirs)}
+    available = {rack for broker, rack in racks.items() if broker not in cordoned}
+
+    @cache
+    def is_crowded(replicas: tuple[int, ...]) -> bool:
+        used = {racks.get(broker) for broker in replicas}
+        return None not in used and len(used) < len(replicas) and not available <= used
+
+    for name, topic in sorted(view.topics.items()) if len(available) > 1 else ():
+        crowded = (partition.number for partition in topic.partitions if is_crowded(partition.replicas))
+        if numbers := [number for number in crowded if (name, number) not in view.moves]:
+            yield name, numbers
