@@ -52,7 +52,7 @@ def plans(chance, present):
         return Plan("add ACLs", steps=(granting(list(rules)),))
 
     return {
-        "revoke 100 random ACLs": revoking(chance.sample(present, 100), None),
+        "revoke 100 random ACLs": revoking(chance.sample(present, 100)),
         "allow 100 users a prefix each": adding(rule(f"app{number}", team) for number, team in enumerate(TEAMS)),
         "allow 100 users every topic": adding(rule(f"app{number}", "*") for number in range(100)),
         "deny everyone 100 prefixes": adding(rule("*", team, "all", "deny") for team in TEAMS),

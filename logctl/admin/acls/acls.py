@@ -146,7 +146,6 @@ class Grant(NamedTuple):
             changes=changes,
             notes=notes,
             warnings=warnings,
-            cluster_id=snapshot.cluster_id,
             aims=_aims("grant", (rule for rule in wanted if rule in present)),
         )
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
@@ -189,11 +188,11 @@ class Revoke(NamedTuple):
         matching = [rule for rule in rules if self.wanted.matches(rule)]
         aims = _aims("revoke", sorted(set(self._requested(rules)).difference(rules)))
         if matching:
-            return revoking(matching, snapshot.cluster_id)._replace(aims=aims)
+            return revoking(matching)._replace(aims=aims)
         self._refuse_star(rules)
         note = self._other_permission(rules) or no_match(self.wanted, rules)
         warnings = principal_warnings(self.wanted.principals)
-        return Plan("remove ACLs", notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id, aims=aims)
+        return Plan("remove ACLs", notes=(note,), warnings=warnings, aims=aims)
 
     def _refuse_star(self, rules: Sequence[Rule]) -> None:
         """Raise UsageError for a name such as pay*, as `acl list` shows a prefix, while ACLs apply to that prefix."""
@@ -300,7 +299,7 @@ class RevokeRules(NamedTuple):
         present = set(rules_seen(snapshot))
         notes = tuple(f"the ACL '{rule}' does not exist" for rule in self.rules if rule not in present)
         going = [rule for rule in self.rules if rule in present]
-        plan = revoking(going, snapshot.cluster_id) if going else Plan("remove ACLs", cluster_id=snapshot.cluster_id)
+        plan = revoking(going) if going else Plan("remove ACLs")
         return plan._replace(notes=notes, aims=_aims("revoke", (rule for rule in self.rules if rule not in present)))
 
 
@@ -310,13 +309,13 @@ def _aims(verb: str, rules: Iterable[Rule]) -> dict[str, Any]:
     return {"acl": {verb: documents}} if documents else {}
 
 
-def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
+def revoking(rules: Sequence[Rule]) -> Plan:
     """Return the plan that removes exactly these rules, which were seen."""
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo(grant.name, f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}))
     step = Step(revoke.name, f"remove {_rules_text(rules)}", arguments, about=_resources(rules), undo=undo)
-    return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), cluster_id=cluster_id, wants=_looks(rules))
+    return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), wants=_looks(rules))
 
 
 def granting(rules: Sequence[Rule]) -> Step:

@@ -477,6 +477,5 @@ class CloseTriggers(NamedTuple):
             steps=tuple(steps),
             notes=notes,
             warnings=tuple(warnings),
-            cluster_id=snapshot.cluster_id,
             wants=self.wants(),
         )

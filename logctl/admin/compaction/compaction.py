@@ -328,9 +328,7 @@ class TriggerCompaction(NamedTuple):
         if self.has_request:
             sentence = f"compact {counted(len(self.places), 'partition')} now"
             step = Step(trigger.name, sentence, TriggerArguments(places=partitions, waits=self.waits))
-            return Plan(
-                f"compact {what}", changes=stays, steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants()
-            )
+            return Plan(f"compact {what}", changes=stays, steps=(step,), wants=self.wants())
         marking = f"write a transaction marker to {counted(len(partitions), 'partition')}, " * self.closes_segments
         sentence = f"set {TEMPORARY_TEXT} on {what}, {marking}wait for the log cleaner, and restore the settings"
         before = {name: operator_settings(own, self.left_open.get(name)) for name, own in self.settings.items()}
@@ -348,14 +346,7 @@ class TriggerCompaction(NamedTuple):
             if before[name] == TEMPORARY
         ]
         warnings.append("if this command is killed, run `logctl compact restore` to restore the topic settings")
-        return Plan(
-            f"compact {what}",
-            changes=changes,
-            steps=(step,),
-            warnings=tuple(warnings),
-            cluster_id=snapshot.cluster_id,
-            wants=self.wants(),
-        )
+        return Plan(f"compact {what}", changes=changes, steps=(step,), warnings=tuple(warnings), wants=self.wants())
 
 
 @action("compaction.trigger", on_each("topic", "places", Risk.SAFE, deletes=True))

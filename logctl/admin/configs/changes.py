@@ -107,10 +107,10 @@ class ChangeSettings(NamedTuple):
         warnings = tuple(warning for part in parts for warning in part.warnings())
         open_parts = [part for part in parts if part.needed]
         if not open_parts:
-            return Plan(title, (), (), notes, warnings, snapshot.cluster_id)
+            return Plan(title, notes=notes, warnings=warnings)
         changes = tuple(part.change() for part in open_parts)
         steps = _steps(open_parts)
-        return Plan(title, changes, steps, notes, warnings, snapshot.cluster_id, self.wants()._replace(resources=()))
+        return Plan(title, changes, steps, notes, warnings, wants=self.wants()._replace(resources=()))
 
     def _named(self) -> str:
         more = len(self.entities) - 1

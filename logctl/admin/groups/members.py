@@ -125,14 +125,7 @@ class RemoveMembers(NamedTuple):
         notes = tuple(f"group {self.group} has no member {name}" for name in missing)
         if not (steps or notes):
             notes = (f"group {self.group} has no members",)
-        return Plan(
-            title,
-            changes=tuple(changes),
-            steps=tuple(steps),
-            notes=notes,
-            cluster_id=snapshot.cluster_id,
-            wants=self.wants(),
-        )
+        return Plan(title, changes=tuple(changes), steps=tuple(steps), notes=notes, wants=self.wants())
 
     def _chosen(self) -> list[Member]:
         return [

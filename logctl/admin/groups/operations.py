@@ -164,15 +164,13 @@ class CloneOffsets(NamedTuple):
         new = {at: offset for at, offset in held.items() if current.get(at) != offset or key(at) in differing}
         if not new:
             note = f"group {self.target} already has the committed offsets of {self.source}"
-            return Plan(title, notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(note,), warnings=warnings)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
         change, step = moving(self.target, target, new, sentence, source)
         if is_live(source):
             warnings += (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
         wants = SnapshotRequest(resources=(group_resource(self.target),))
-        return Plan(
-            title, changes=(change,), steps=(step,), warnings=warnings, cluster_id=snapshot.cluster_id, wants=wants
-        )
+        return Plan(title, changes=(change,), steps=(step,), warnings=warnings, wants=wants)
 
 
 # -- forgetting --------------------------------------------------------------------------------------------------------
@@ -203,7 +201,7 @@ class DeleteOffsets(NamedTuple):
         state = state_of_group(snapshot, self.group)
         if state is None:
             if self.if_exists:
-                return Plan(title, notes=(f"group {self.group} does not exist",), cluster_id=snapshot.cluster_id)
+                return Plan(title, notes=(f"group {self.group} does not exist",))
             raise unknown_group(self.group, self.existing)
         current = positions(state)
         topics, missing_ok = {topic for topic, _ in current}, self.if_exists or bool(self.scope)
@@ -220,7 +218,7 @@ class DeleteOffsets(NamedTuple):
         notes = tuple(self._absent(current))
         if not gone:
             notes = notes or (f"group {self.group} has no committed offsets{' in matching topics' * bool(current)}",)
-            return Plan(title, notes=notes, warnings=warnings, cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=notes, warnings=warnings)
         kind = state["type"]
         if kind == SHARE:
             self._check_whole_topics(current, gone)
@@ -240,15 +238,7 @@ class DeleteOffsets(NamedTuple):
             _arguments(self.group, kind, dict.fromkeys(gone)), about=(resource,),
             undo=None if kind == SHARE else undo,
         )  # fmt: skip
-        return Plan(
-            title,
-            changes=(change,),
-            steps=(step,),
-            notes=notes,
-            warnings=warnings,
-            cluster_id=snapshot.cluster_id,
-            wants=self.wants(),
-        )
+        return Plan(title, changes=(change,), steps=(step,), notes=notes, warnings=warnings, wants=self.wants())
 
     def _includes(self, at: TopicPartition) -> bool:
         return not (self.scope or self.patterns) or any(
@@ -323,7 +313,6 @@ class DeleteGroups(NamedTuple):
             steps=tuple(steps),
             notes=tuple(notes),
             warnings=(*self.warnings, *kept),
-            cluster_id=snapshot.cluster_id,
             wants=self.wants(),
         )
 

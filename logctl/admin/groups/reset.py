@@ -142,7 +142,6 @@ class ResetGroups(NamedTuple):
             steps=tuple(steps),
             notes=tuple(notes),
             warnings=tuple(warnings),
-            cluster_id=snapshot.cluster_id,
             wants=wants,
         )
 

@@ -69,7 +69,7 @@ class CancelMoves(NamedTuple):
         changes = tuple(Change(_move(one), dict(moving[place_text(one.place)]), None) for one in chosen)
         cancelled = Plan("", changes, (_step(chosen, self.allowed),) if chosen else (), warnings=warnings)
         title = f"cancel {counted(len(chosen), 'reassignment')}"
-        plan = merge_plans(title, (cancelled, self._restoration(snapshot, chosen)), snapshot.cluster_id)
+        plan = merge_plans(title, (cancelled, self._restoration(snapshot, chosen)))
         if not plan.steps:
             return plan._replace(notes=("no selected partition is being reassigned",))
         named = [

@@ -79,7 +79,7 @@ class MoveBetweenLogDirs(NamedTuple):
             claim = claim_of(unclaimed_settings(snapshot), wanted, [self.broker], self.bytes_per_s, [LOG_DIR_RATE])
             plan = throttled(plan, claim, replaces=bool(others))
         title = f"move replicas between the log directories of broker {self.broker}"
-        plan = merge_plans(title, (restoration(one for one in others if one.is_left_over), plan), snapshot.cluster_id)
+        plan = merge_plans(title, (restoration(one for one in others if one.is_left_over), plan))
         note = f"no replica of broker {self.broker} has to move to another log directory"
         return plan if plan.steps else plan._replace(notes=(note,))
 

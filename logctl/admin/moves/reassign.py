@@ -72,7 +72,7 @@ class Reassign(NamedTuple):
         found, report = self.scheduled(snapshot)
         moves = found.plan(report["name"], elects=True)
         parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
-        plan = merge_plans(report["name"], parts, snapshot.cluster_id)
+        plan = merge_plans(report["name"], parts)
         if self.goal is not None:
             lowered = self.goal.capacities(snapshot).warnings
             hidden = hidden_notes(snapshot) if self.goal.by and not self.goal.topics else ()
@@ -130,7 +130,6 @@ class FillNode(NamedTuple):
                 title,
                 notes=(f"broker {self.node_id} {state} of the cluster's replicas",),
                 warnings=(*missed, *capacities.warnings, *hidden_notes(snapshot), *foreign_throttle_warnings(snapshot)),
-                cluster_id=snapshot.cluster_id,
             )
         plan = schedule(wanted, snapshot, self.pace).plan(title, elects=True)
         warnings = (*plan.warnings, *missed, *capacities.warnings, *unevenness_warnings(planned.made_uneven))

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.changes.operation import Plan, ReadyPlan, Step
 from logctl.admin.moves.log_dir_moves import LogDirArguments, move_to_log_dirs
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.topics.partitions import place_text
@@ -44,24 +43,14 @@ def replica_paths(cluster: Cluster, targets: Iterable[TargetReplicas], deadline:
     return [ReplicaPath(*key, wanted[key], paths.get((*key, False)), paths.get((*key, True))) for key in sorted(wanted)]
 
 
-class CancelLogDirMoves(NamedTuple):
+def cancel_log_dir_moves(replicas: tuple[ReplicaPath, ...]) -> ReadyPlan:
     """A broker drops the copy of a replica when it is asked for the directory that the replica is in."""
-
-    replicas: tuple[ReplicaPath, ...]
-
-    def check(self) -> None:
-        """The replicas were reported by the cluster."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest()
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        steps = tuple(
-            Step(
-                move_to_log_dirs.name,
-                f"keep {place_text(partition)} on broker {broker} in its current log directory, {current}",
-                LogDirArguments(broker=broker, replicas=[[*partition, current]]),
-            )
-            for partition, broker, _, current, _ in self.replicas
+    steps = tuple(
+        Step(
+            move_to_log_dirs.name,
+            f"keep {place_text(partition)} on broker {broker} in its current log directory, {current}",
+            LogDirArguments(broker=broker, replicas=[[*partition, current]]),
         )
-        return Plan("cancel replica moves between log directories", (), steps, cluster_id=snapshot.cluster_id)
+        for partition, broker, _, current, _ in replicas
+    )
+    return ReadyPlan(Plan("cancel replica moves between log directories", (), steps))

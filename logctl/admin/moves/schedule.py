@@ -119,7 +119,7 @@ class MoveSchedule(NamedTuple):
             plan = plan._replace(warnings=(*plan.warnings, *running_elsewhere(others)))
         first = restoration(one for one in others if one.is_left_over)
         last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
-        return merge_plans(title, (first, plan, last), self.snapshot.cluster_id)
+        return merge_plans(title, (first, plan, last))
 
     def claim(self) -> ThrottleClaim | None:
         """Return the throttle of the moves; None if they copy nothing or are not throttled."""

@@ -68,7 +68,7 @@ class RemoveLeftovers(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         claims = claims_in(snapshot)
-        plan = merge_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)], snapshot.cluster_id)
+        plan = merge_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)])
         in_use = [
             f"reassignment {one.claim.plan_id} is still running, so its throttles are kept"
             for one in claims

@@ -106,7 +106,7 @@ class Decommission(NamedTuple):
         parts = [self._drained(snapshot)]
         if not (self.only_drain or snapshot.uses_zookeeper):
             parts += [self._voteless(snapshot), *self._gone(snapshot)]
-        plan = as_drain(merge_plans(title, parts, snapshot.cluster_id), [self.node_id])
+        plan = as_drain(merge_plans(title, parts), [self.node_id])
         if not plan.steps:
             return plan._replace(notes=() if self.is_listed else (self._nothing(snapshot),))
         warnings = (*plan.warnings, *(() if self.only_drain else self._warnings(snapshot)))

@@ -41,7 +41,7 @@ class DemoteNode(NamedTuple):
         moved = {one.place: TargetReplicas(one.place, self._order(one)) for one in mine if one not in stuck}
         if not moved:
             note = f"broker {self.node_id} leads no partition that another broker could lead"
-            return Plan(title, (), (), (note,), warnings, snapshot.cluster_id)
+            return Plan(title, notes=(note,), warnings=warnings)
         return reordered_and_elected(title, list(moved.values()), snapshot)._replace(warnings=warnings)
 
     def _is_first(self, one: HeldPartition) -> bool:

@@ -116,7 +116,7 @@ class SwitchLocalNodes(NamedTuple):
             for node, step in zip(nodes, steps, strict=True)
         )
         resources = tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
+        return Plan(title, changes, steps, warnings=warnings, wants=SnapshotRequest(resources=resources))
 
     def _step(self, node: LocalNode, previous: str) -> Step:
         arguments = self.restart.arguments(node)

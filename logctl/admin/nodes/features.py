@@ -217,9 +217,9 @@ class ChangeFeatures(NamedTuple):
         verb = "raise" if self.how == RAISE else "lower"
         title = f"{verb} feature levels"
         if not changes:
-            return Plan(title, (), (), tuple(notes), (), snapshot.cluster_id)
+            return Plan(title, notes=tuple(notes))
         steps, warnings = (self._step(verb, changes),), self._warnings(changes)
-        return Plan(title, tuple(changes), steps, tuple(notes), warnings, snapshot.cluster_id, self.wants())
+        return Plan(title, tuple(changes), steps, tuple(notes), warnings, wants=self.wants())
 
     def _concerns(self, name: str, state: Mapping[str, Any], level: int, notes: list[str]) -> bool:
         """Is there something to do for the feature? Raises OperationFailed where it cannot be done."""

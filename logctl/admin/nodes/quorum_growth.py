@@ -56,4 +56,4 @@ class GrowQuorum(NamedTuple):
             steps.append(step)
         title = "add voters to the metadata quorum"
         notes = () if steps else ("no voter needs to be added to the metadata quorum",)
-        return Plan(title, tuple(changes), tuple(steps), notes, (), snapshot.cluster_id, self.wants())
+        return Plan(title, tuple(changes), tuple(steps), notes, wants=self.wants())

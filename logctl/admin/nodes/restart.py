@@ -87,7 +87,7 @@ class RestartNodes(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         ids = ", ".join(str(node.node_id) for node in self.nodes)
         title = f"restart node{'s' if len(self.nodes) > 1 else ''} {ids}"
-        return restart_plan(title, tuple(map(self._step, self.nodes)), self.warnings(snapshot), snapshot.cluster_id)
+        return restart_plan(title, tuple(map(self._step, self.nodes)), self.warnings(snapshot))
 
     def arguments(self, node: LocalNode) -> RestartArguments:
         """What `LocalNodeService` and `roll_node` need."""
@@ -102,11 +102,11 @@ class RestartNodes(NamedTuple):
         return Step(restart_node.name, sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
 
 
-def restart_plan(title: str, steps: tuple[Step, ...], warnings: tuple[str, ...], cluster_id: str | None) -> Plan:
+def restart_plan(title: str, steps: tuple[Step, ...], warnings: tuple[str, ...]) -> Plan:
     """Return the plan of steps that each restart one node."""
     resources = tuple(step.about[0] for step in steps)
     changes = tuple(Change(resource, {"restarted": False}, _RESTARTED) for resource in resources)
-    return Plan(title, changes, steps, (), warnings, cluster_id, SnapshotRequest(resources=resources))
+    return Plan(title, changes, steps, warnings=warnings, wants=SnapshotRequest(resources=resources))
 
 
 def _restart(node: LocalNode) -> Resource:

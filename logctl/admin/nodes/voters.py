@@ -79,7 +79,7 @@ class AddVoter(NamedTuple):
         title = f"add node {self.node_id} to the quorum voters"
         quorum, known = snapshot.states[QUORUM] or {}, snapshot.states[voter(self.node_id)]
         if known is not None and self._is_meant(known, quorum):
-            return Plan(title, notes=(f"node {self.node_id} is already a voter",), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(f"node {self.node_id} is already a voter",))
         if known is not None:
             raise OperationFailed(
                 f"node {self.node_id} is already a voter with another directory id, {known['directory_id']}",
@@ -87,7 +87,7 @@ class AddVoter(NamedTuple):
             )
         follower = self._follower(quorum)
         change, step = addition(self.node_id, follower["directory_id"], self.listeners)
-        return Plan(title, (change,), (step,), (), _warnings(quorum, follower), snapshot.cluster_id, self.wants())
+        return Plan(title, (change,), (step,), warnings=_warnings(quorum, follower), wants=self.wants())
 
     def _is_meant(self, known: Mapping[str, Any], quorum: Mapping[str, Any]) -> bool:
         """Is the voter the one to be added? It is not when it has gone and the node is back with an empty directory."""
@@ -142,13 +142,13 @@ class RemoveVoter(NamedTuple):
         title = f"remove node {self.node_id} from the quorum's voters"
         known = snapshot.states[voter(self.node_id)]
         if known is None or self.directory_id not in (None, known["directory_id"]):
-            return Plan(title, notes=(self._has_none(known),), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(self._has_none(known),))
         refuse_fixed_voters(snapshot)
         quorum = snapshot.states[QUORUM] or {}
         refuse_minority(quorum, self.node_id)
         change, step = removal(self.node_id, known)
         warnings = tolerance(len(quorum["voters"]) - 1)
-        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants())
+        return Plan(title, (change,), (step,), warnings=warnings, wants=self.wants())
 
     def _has_none(self, known: State) -> str:
         if known is None:

@@ -158,7 +158,9 @@ class PlaybookPlanner:
         run, unless earlier steps can alter the result."""
         operation = resolved(operation, self._session)
         wants = operation.wants()
-        plan = self.projection.assess(operation.plan(self.projection.observe(wants)))
+        snapshot = self.projection.observe(wants)
+        plan = operation.plan(snapshot)
+        plan = self.projection.assess(plan._replace(cluster_id=plan.cluster_id or snapshot.cluster_id))
         if validates and not self._unforeseen and not (self._projected and can_affect(self.projection.after, wants)):
             doubts = validate_plan(plan, self._session)
             plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))

@@ -285,20 +285,20 @@ class ChangeQuota(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         if (stored := _as_stored(self.subject, quotas_seen(snapshot))) != self.subject:
-            return self._replace(subject=stored).against(quotas_seen(snapshot)[stored], snapshot.cluster_id)
+            return self._replace(subject=stored).against(quotas_seen(snapshot)[stored])
         state = snapshot.states.get(self.subject.resource)
-        plan = self.against({} if state is None else state["limits"], snapshot.cluster_id)
+        plan = self.against({} if state is None else state["limits"])
         others = [str(subject) for subject in quotas_seen(snapshot)]
         return plan._replace(notes=tuple(or_near(note, [str(self.subject)], others) for note in plan.notes))
 
-    def against(self, limits: Mapping[str, float], cluster_id: str | None) -> Plan:
+    def against(self, limits: Mapping[str, float]) -> Plan:
         """Return the plan, given the limits there are now."""
         title = f"change the quota of {self.subject.phrase}"
         needed = {key: value for key, value in self.changes.items() if limits.get(key) != value}
         notes = tuple(self._already(key) for key in self.changes if key not in needed)
         aims = _aims(self)
         if not needed:
-            return Plan(title, notes=notes, cluster_id=cluster_id, aims=aims)
+            return Plan(title, notes=notes, aims=aims)
         needed = {key: None if value is None else exact(value) for key, value in needed.items()}
         before = {key: exact(limits[key]) if key in limits else None for key in needed}
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
@@ -307,7 +307,6 @@ class ChangeQuota(NamedTuple):
             changes=(change,),
             steps=(self._step(before, needed),),
             notes=notes,
-            cluster_id=cluster_id,
             wants=SnapshotRequest(resources=(self.subject.resource,)),
             aims=aims,
         )
@@ -358,8 +357,8 @@ class ImportQuotas(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         now = quotas_seen(snapshot)
         wanted = [ChangeQuota(_as_stored(subject, now), limits) for subject, limits in self.quotas]
-        plans = [quota.against(now.get(quota.subject, {}), snapshot.cluster_id) for quota in wanted]
-        plan = merge_plans(f"import the quotas of {len(self.quotas)} entities", plans, snapshot.cluster_id)
+        plans = [quota.against(now.get(quota.subject, {})) for quota in wanted]
+        plan = merge_plans(f"import the quotas of {len(self.quotas)} entities", plans)
         return plan if plans else plan._replace(notes=("no quotas to import were found",))
 
 

@@ -273,7 +273,7 @@ class ReplacePrograms(NamedTuple):
         if engine is not None:
             warnings += (*LOSSES[engine], METRICS_WARNINGS[engine], *self._inventory_warnings(engine))
         steps, resources = tuple(map(self._step, self.nodes.hosts)), tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
+        return Plan(title, changes, steps, warnings=warnings, wants=SnapshotRequest(resources=resources))
 
     def _inventory_warnings(self, engine: str) -> list[str]:
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)

@@ -188,7 +188,7 @@ class RestartServices(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         steps = tuple(map(self._step, self.nodes.hosts))
         title = f"restart {', '.join(host.name for host in self.nodes.hosts)}"
-        return restart_plan(title, steps, self.nodes.warnings(snapshot), snapshot.cluster_id)
+        return restart_plan(title, steps, self.nodes.warnings(snapshot))
 
     def _step(self, host: RemoteHost) -> Step:
         since = self.nodes.runs[host.name]

@@ -36,7 +36,7 @@ def plan_acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
         if rule not in kept and is_undeclared(declared, part, "acls", rule, f"ACL {rule}")
     ]
     if extra:
-        part.taken.append(acls.revoking(extra, snapshot.cluster_id))
+        part.taken.append(acls.revoking(extra))
     return part
 
 
@@ -50,7 +50,7 @@ def plan_quotas(declared: Declared, snapshot: Snapshot) -> KindPlan:
     for subject, quota in wanted.items():
         have = seen.get(subject, {})
         if quota.limits:
-            part.given.append(quotas.ChangeQuota(subject, dict(quota.limits)).against(have, snapshot.cluster_id))
+            part.given.append(quotas.ChangeQuota(subject, dict(quota.limits)).against(have))
         extra = [key for key in have if key not in quota.limits]
         part.undeclared.extend(f"{key} of quota {subject}" for key in extra)
         part.taken.extend(_unlimited(subject, extra, have, snapshot) if extra else ())
@@ -63,7 +63,7 @@ def plan_quotas(declared: Declared, snapshot: Snapshot) -> KindPlan:
 def _unlimited(
     subject: quotas.Subject, keys: list[str], have: Mapping[str, float], snapshot: Snapshot
 ) -> Iterator[Plan]:
-    yield quotas.ChangeQuota(subject, dict.fromkeys(keys)).against(have, snapshot.cluster_id)
+    yield quotas.ChangeQuota(subject, dict.fromkeys(keys)).against(have)
 
 
 # -- users -------------------------------------------------------------------------------------------------------------

@@ -133,7 +133,7 @@ class ApplyState(NamedTuple):
         unverified = [sentence for part in parts for sentence in part.unverified]
         unverified += _uncompared_settings(self.declared, snapshot) if self.delete else ()
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
-        whole = merge_plans(title, plans, snapshot.cluster_id)
+        whole = merge_plans(title, plans)
         note = _unchanged_note(undeclared, unverified)
         if names := listed(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"

@@ -216,7 +216,7 @@ class ResetApplication(NamedTuple):
                 f"Kafka Streams application {self.name} is at the requested offsets "
                 "and has no internal topics to delete"
             )
-            return Plan(title, notes=(note,), warnings=tuple(warnings), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(note,), warnings=tuple(warnings))
         if is_live(state):
             warnings.append(
                 "a Kafka Streams instance that is still running will rejoin the group, and then fail or compute wrong "
@@ -228,7 +228,7 @@ class ResetApplication(NamedTuple):
         )
         change, commit = self._commit(state, offsets)
         steps = (commit, *(step._replace(about=(*step.about, change.resource)) for step in deletions.steps))
-        return Plan(title, (change, *deletions.changes), steps, (), tuple(warnings), snapshot.cluster_id, self.wants())
+        return Plan(title, (change, *deletions.changes), steps, warnings=tuple(warnings), wants=self.wants())
 
     def _commit(self, state: State, offsets: Mapping[TopicPartition, int]) -> tuple[Change, Step]:
         """The group must still be empty afterwards, or a resumed plan would delete topics of a running application."""

@@ -124,7 +124,7 @@ class RepairSegments(NamedTuple):
         warnings = () if request.read_all else (unread,)
         if not self.faulty:
             note = f"no missing or damaged object in {counted(self.checked_count, 'remote segment')}"
-            return Plan(title, notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(note,), warnings=warnings)
         held = [one.segment for one in self.faulty if one.holders]
         left = [*(_line(one) for one in self.faulty if not one.holders), *self.left]
         arguments: UploadArguments = {
@@ -140,7 +140,6 @@ class RepairSegments(NamedTuple):
             (Change(_RESOURCE, None, {BY_STEP: True}),),
             (Step(_upload.name, sentence, arguments, about=(_RESOURCE,)),),
             warnings=(*(f"cannot be repaired: {line}" for line in _shown(left)), *warnings),
-            cluster_id=snapshot.cluster_id,
             summary=tuple(_shown([_line(one) for one in self.faulty if one.holders])),
         )
 

@@ -189,7 +189,7 @@ class RestoreTopic(NamedTuple):
             wants=self.wants(),
             summary=tuple(map(_partition_line, used)),
         )
-        return merge_plans(copying.title, (creation._replace(notes=()), copying), snapshot.cluster_id)
+        return merge_plans(copying.title, (creation._replace(notes=()), copying))
 
     def _creation(self, snapshot: Snapshot) -> Plan:
         asked = self.request.create

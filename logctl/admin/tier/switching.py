@@ -84,15 +84,13 @@ class _TopicSettings:
         return ChangeSettings(self.entity, edits).plan(self._snapshot)
 
     def note(self, title: str, sentence: str) -> Plan:
-        return Plan(title, notes=(sentence,), cluster_id=self._snapshot.cluster_id)
+        return Plan(title, notes=(sentence,))
 
     def tier_plan(self, title: str, edits: Edits, step: Step) -> Plan:
         resource = tier_of(self.topic)
         change = Change(resource, tier_state(self.values), tier_state(self.after(edits)))
         step = step._replace(action=configure.name, about=(resource,))
-        return Plan(
-            title, (change,), (step,), (), (), self._snapshot.cluster_id, SnapshotRequest(resources=(resource,))
-        )
+        return Plan(title, (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
 def _wants(topic: str) -> SnapshotRequest:

@@ -44,7 +44,7 @@ class AlterTopic(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         plans = [operation.plan(snapshot) for operation in self._parts()]
-        plan = merge_plans(f"alter topic {self.name}", plans, snapshot.cluster_id)
+        plan = merge_plans(f"alter topic {self.name}", plans)
         return plan._replace(wants=SnapshotRequest((self.name,), configs=bool(self.settings)))
 
     def _parts(self) -> list[Operation]:

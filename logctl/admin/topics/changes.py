@@ -70,7 +70,7 @@ class CombinedOperation(NamedTuple):
         return merged([operation.wants() for operation in self.operations])
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        return merge_plans(self.title, [operation.plan(snapshot) for operation in self.operations], snapshot.cluster_id)
+        return merge_plans(self.title, [operation.plan(snapshot) for operation in self.operations])
 
 
 def combined(verb: str, operations: Sequence[Operation]) -> Operation:
@@ -111,7 +111,7 @@ class CreateTopic(NamedTuple):
             TopicArguments(name=self.name),
         )
         step = Step(create.name, self._sentence(), self._arguments(), about=(there,), undo=back)
-        return Plan(title, changes=(change,), steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants())
+        return Plan(title, changes=(change,), steps=(step,), wants=self.wants())
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -140,12 +140,7 @@ class CreateTopic(NamedTuple):
             for key, value in self.configs.items()
             if not same_value(key, snapshot.types.get(key, "unknown"), state["configs"].get(key), value)
         ]
-        return Plan(
-            title,
-            notes=(f"topic {self.name} already exists",),
-            warnings=tuple(differences),
-            cluster_id=snapshot.cluster_id,
-        )
+        return Plan(title, notes=(f"topic {self.name} already exists",), warnings=tuple(differences))
 
     def _after(self) -> dict[str, Any]:
         after: dict[str, Any] = {}
@@ -255,7 +250,6 @@ class DeleteTopics(NamedTuple):
                 *matched.warnings,
                 *(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
             ),
-            cluster_id=snapshot.cluster_id,
             wants=SnapshotRequest(tuple(topic.name for topic in present)),
         )
 

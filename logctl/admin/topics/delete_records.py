@@ -121,7 +121,6 @@ class Trim(NamedTuple):
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
             warnings=_emptied([place for place, (cut, seen) in cuts.items() if cut == seen["end"]]),
-            cluster_id=snapshot.cluster_id,
             wants=SnapshotRequest(tuple(compacted), resources=tuple(map(_log, cuts))),
         ).with_implied_changes()
 

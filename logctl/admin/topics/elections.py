@@ -86,7 +86,7 @@ class Elect(NamedTuple):
         }
         warnings = tuple(f"partition {place_text(place)}: {why}" for place, why in hopeless.items())
         if not candidates:
-            return Plan(title, notes=self._already(chosen), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=self._already(chosen))
         if len(hopeless) == len(candidates):
             raise OperationFailed(f"no leader can be elected: {'; '.join(warnings[:_NAMED_AT_MOST])}", _HOPE)
         named = self.places is not None
@@ -97,7 +97,6 @@ class Elect(NamedTuple):
             changes=tuple(self._change(place, partition) for place, partition in elected.items()),
             steps=(self._step(list(elected)),),
             warnings=warnings,
-            cluster_id=snapshot.cluster_id,
             wants=SnapshotRequest(resources=resources),
         )
 

@@ -77,7 +77,7 @@ class AddPartitions(NamedTuple):
         have = len(topic.partitions)
         if have == self.total:
             note = f"topic {self.name} already has {counted(have, 'partition')}"
-            return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(note,))
         self._check_growth(have)
         if (topic.leaving or {}).get(0):
             raise OperationFailed(
@@ -102,13 +102,7 @@ class AddPartitions(NamedTuple):
             start_groups=self.start_groups,
         )
         step = Step(grow.name, sentence, arguments, about=(there,))
-        return Plan(
-            title,
-            changes=(change,),
-            steps=(step,),
-            cluster_id=snapshot.cluster_id,
-            wants=SnapshotRequest((self.name,)),
-        )
+        return Plan(title, changes=(change,), steps=(step,), wants=SnapshotRequest((self.name,)))
 
     def _check_growth(self, have: int) -> None:
         if have > self.total:

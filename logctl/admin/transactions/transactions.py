@@ -94,7 +94,7 @@ class AbortHanging(NamedTuple):
         before = snapshot.states.get(self.resource)
         if before is None:
             note = f"no transaction that begins at offset {self.start_offset} is open in {where}"
-            return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id, wants=self.wants())
+            return Plan(title, notes=(note,), wants=self.wants())
         warnings = self._judge(before)
         arguments: AbortArguments = {
             "topic": self.topic,
@@ -107,7 +107,7 @@ class AbortHanging(NamedTuple):
         producer = f"producer {before['producer_id']}, epoch {before['producer_epoch']}"
         step = Step(abort.name, f"{title} ({producer})", arguments, about=(self.resource,))
         change = Change(self.resource, before, None)
-        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants())
+        return Plan(title, (change,), (step,), warnings=warnings, wants=self.wants())
 
     def _judge(self, before: Mapping[str, Any]) -> tuple[str, ...]:
         """What to warn of. Raises OperationFailed for a transaction that does not hang."""
@@ -228,7 +228,7 @@ class Terminate(NamedTuple):
             )
         if not before["open"]:
             note = f"transactional id {self.transactional_id} has no open transaction: its state is {before['state']}"
-            return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id, wants=self.wants())
+            return Plan(title, notes=(note,), wants=self.wants())
         if before["state"] == "PrepareCommit":
             raise OperationFailed(
                 f"the transaction of transactional id {self.transactional_id} is committed, and cannot be aborted",
@@ -249,7 +249,7 @@ class Terminate(NamedTuple):
         )
         reviewed = {key: before[key] for key in ("producer_id", "open", "transaction")}
         change = Change(self.resource, reviewed, {"open": False, "transaction": None})
-        return Plan(title, (change,), (step,), (), (), snapshot.cluster_id, self.wants())
+        return Plan(title, (change,), (step,), wants=self.wants())
 
 
 def observe_transactions(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -165,7 +165,7 @@ class CreateUser(NamedTuple):
         snapshot.raise_failure(self.name)
         if (existing := snapshot.states.get(resource)) is not None:
             if self.if_not_exists:
-                return self._unchanged(existing["mechanisms"], snapshot)
+                return self._unchanged(existing["mechanisms"])
             raise AlreadyExists(
                 f"user {self.name} already exists",
                 f"run `logctl user alter {self.name}` to change the password, or add --if-not-exists to keep the user",
@@ -186,23 +186,15 @@ class CreateUser(NamedTuple):
         elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
             warnings += (f"User:{self.name} is in super.users: this user has full access, regardless of ACLs",)
         wants = SnapshotRequest(resources=(resource,))
-        return Plan(
-            f"create user {self.name}",
-            changes=(change,),
-            steps=(step,),
-            warnings=warnings,
-            cluster_id=snapshot.cluster_id,
-            wants=wants,
-        )
+        return Plan(f"create user {self.name}", changes=(change,), steps=(step,), warnings=warnings, wants=wants)
 
-    def _unchanged(self, mechanisms: Iterable[str], snapshot: Snapshot) -> Plan:
+    def _unchanged(self, mechanisms: Iterable[str]) -> Plan:
         wanted = self.credential.mechanism
         lacking = f"user {self.name} has no {wanted} password; add the password with `logctl user alter`"
         return Plan(
             f"create user {self.name}",
             notes=(f"user {self.name} already exists, and keeps its password",),
             warnings=(lacking,) if wanted and wanted not in mechanisms else (),
-            cluster_id=snapshot.cluster_id,
         )
 
 
@@ -239,14 +231,7 @@ class AlterUser(NamedTuple):
             set_password.name, sentence, credential.arguments(self.name, mechanisms), about=(resource,), undo=undo
         )
         wants = SnapshotRequest(resources=(resource,))
-        return Plan(
-            f"alter user {self.name}",
-            changes=(change,),
-            steps=(step,),
-            warnings=warnings,
-            cluster_id=snapshot.cluster_id,
-            wants=wants,
-        )
+        return Plan(f"alter user {self.name}", changes=(change,), steps=(step,), warnings=warnings, wants=wants)
 
 
 class DeleteUser(NamedTuple):
@@ -268,17 +253,17 @@ class DeleteUser(NamedTuple):
         snapshot.raise_failure(self.name)
         title = f"delete user {self.name}"
         if self.if_exists and self.name not in users_seen(snapshot):
-            return Plan(title, notes=(f"user {self.name} does not exist",), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(f"user {self.name} does not exist",))
         user = _existing(snapshot, self.name)
         going = [mechanism for mechanism in user.mechanisms if not self.mechanisms or mechanism in self.mechanisms]
         notes = tuple(
             f"user {self.name} has no {mechanism} password" for mechanism in self.mechanisms if mechanism not in going
         )
         if not going:
-            return Plan(title, notes=notes, cluster_id=snapshot.cluster_id)
-        return self._deletion(user, going, notes, snapshot.cluster_id)
+            return Plan(title, notes=notes)
+        return self._deletion(user, going, notes)
 
-    def _deletion(self, user: User, going: list[str], notes: tuple[str, ...], cluster_id: str | None) -> Plan:
+    def _deletion(self, user: User, going: list[str], notes: tuple[str, ...]) -> Plan:
         resource = Resource("user", self.name)
         whole = len(going) == len(user.mechanisms)
         after: State = None if whole else {"mechanisms": dict.fromkeys(going)}
@@ -293,7 +278,6 @@ class DeleteUser(NamedTuple):
             changes=(change,),
             steps=(step,),
             notes=notes,
-            cluster_id=cluster_id,
             wants=SnapshotRequest(resources=(resource,)),
         )
 

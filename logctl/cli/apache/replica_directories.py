@@ -8,7 +8,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.moves.replica_paths import CancelLogDirMoves, ReplicaPath, replica_paths
+from logctl.admin.moves.replica_paths import ReplicaPath, cancel_log_dir_moves, replica_paths
 from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.session import carry_out, change
@@ -29,7 +29,7 @@ def start(session: Session, targets: Sequence[TargetReplicas], timeout_s: float)
 
     replicas = _when_created(session, targets, Deadline(timeout_s))
     if outdated := tuple(replica for replica in replicas if replica.future and replica.current == replica.wanted):
-        carry_out(session, CancelLogDirMoves(outdated), "logctl logdir move")
+        carry_out(session, cancel_log_dir_moves(outdated), "logctl logdir move")
     for broker, path in sorted({(replica.broker, replica.wanted) for replica in replicas}):
         partitions = [replica.partition for replica in replicas if (replica.broker, replica.wanted) == (broker, path)]
         numbers = {topic: tuple(listed) for topic, listed in by_topic(partitions).items()}
@@ -76,7 +76,7 @@ def cancel(session: Session, targets: Sequence[TargetReplicas]) -> bool:
     """Leave moving replicas where they are; returns whether there were any."""
     moving = tuple(replica for replica in _look(session, targets) if replica.future and replica.current)
     if moving:
-        carry_out(session, CancelLogDirMoves(moving), "logctl logdir move")
+        carry_out(session, cancel_log_dir_moves(moving), "logctl logdir move")
     for replica in moving:
         _print_started(replica.partition, replica.broker, replica.current)
     return bool(moving)

@@ -15,7 +15,7 @@ from logctl.admin.quotas.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, 
 )
 def test_adding_any_deny_or_removing_any_acl_is_disruptive(permissions, risk):
     rules = [Rule("User:ann", "*", "topic", "orders", "literal", "read", permission) for permission in permissions]
-    grant, revoke = assessed(Plan("", steps=(granting(rules), *revoking(rules, None).steps))).steps
+    grant, revoke = assessed(Plan("", steps=(granting(rules), *revoking(rules).steps))).steps
     assert grant.risk is revoke.undo.risk is risk
     assert revoke.risk is grant.undo.risk is Risk.DISRUPTIVE
 

@@ -246,7 +246,7 @@ def assess(monkeypatch):
             range_support=Mock(matched=False),
         )
         session = offline_session(client=Mock(is_anonymous=False, principal=operator))
-        plan = Plan("", steps=(acls.granting(rules(added)), *acls.revoking(rules(removed), None).steps))
+        plan = Plan("", steps=(acls.granting(rules(added)), *acls.revoking(rules(removed)).steps))
         found = {entry.kind: entry for entry in consequences.of_acls(plan, session)}
         calls.list_rules.return_value = rules(kept) + rules(added)
         return found, [event.consequence.kind for event in consequences.check_access(plan, session)]

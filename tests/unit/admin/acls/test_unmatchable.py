@@ -65,4 +65,4 @@ def test_the_plan_of_a_file_warns_once_for_each_name(principal, kind, name, warn
 )
 def test_the_plan_of_a_quota_warns(name, warnings):
     quota = ChangeQuota(Subject((("user", name),)), {"request_percentage": 50.0})
-    assert len(assessed(quota.against({}, None)).warnings) == warnings
+    assert len(assessed(quota.against({})).warnings) == warnings

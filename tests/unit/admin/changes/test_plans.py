@@ -125,7 +125,7 @@ def test_deleting_what_does_not_exist_is_nothing_to_do_when_that_is_accepted() -
 
 
 def test_a_plan_can_be_written_down() -> None:
-    document = judged(DeleteTopics(("a",)), snapshot(topic("a"))).document()
+    document = judged(DeleteTopics(("a",)), snapshot(topic("a")))._replace(cluster_id="cluster").document()
     assert document["cluster_id"] == "cluster"
     assert document["changes"][0]["after"] is None
     assert document["steps"][0] == {

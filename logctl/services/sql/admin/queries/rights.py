@@ -277,7 +277,7 @@ def revoke_plan(cluster: Cluster, ended: Collection[str], definitions: SqlDefini
     warnings = tuple(f"the ACL '{rule}' is kept: {reason}" for rule, reason in kept.items())
     if not (going := [rule for rule in unused if rule not in kept]):
         return Plan("", warnings=warnings)
-    plan = acls.revoking(going, None)
+    plan = acls.revoking(going)
     [step] = plan.steps
     arguments = RevokeUnusedArguments(rules=step.arguments["rules"], queries=[*ended])
     step = step._replace(action="definition.revoke", sentence=_revocation(going), arguments=arguments)
