@@ -146,12 +146,14 @@ def choose_topics(
         )
     if left := [topic for topic in internal if topic not in deleted]:
         warnings.append(
-            f"the reset keeps these internal topics of Kafka Streams application {application.name}: {listed(left, _NAMED)}"
+            f"the reset keeps these internal topics of Kafka Streams application {application.name}: "
+            f"{listed(left, _NAMED)}"
         )
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
         warnings.append(
-            f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: {listed(topics, _NAMED)}"
+            f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: "
+            f"{listed(topics, _NAMED)}"
         )
     return deleted, warnings
 

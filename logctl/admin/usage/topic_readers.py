@@ -50,8 +50,8 @@ def topic_readers(
             cluster,
             lambda: hidden_groups(cluster, deadline.at_most(deadline.left_s / 4)),
             lambda: lag_of_groups(
-                cluster, GroupSelection(), deadline, times=AgePrecision.NONE, without_markers=without_markers, topics=topics,
-                keeps_all=True,
+                cluster, GroupSelection(), deadline, times=AgePrecision.NONE, without_markers=without_markers,
+                topics=topics, keeps_all=True,
             ),
         )  # fmt: skip
     except LogctlError as error:
