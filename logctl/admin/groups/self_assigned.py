@@ -7,9 +7,7 @@ from collections.abc import Collection
 from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.lag.commit_pattern import CommitPattern, pattern_of
-from logctl.admin.groups.lag.probes import recent_logs
-from logctl.admin.groups.lag.verdict import patience_for
+from logctl.admin.groups.lag.commit_pattern import CommitPattern, patience_for, pattern_of, recent_logs
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition

@@ -29,9 +29,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.groups.lag.commit_pattern import PATIENCE_S
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.trend import HISTORY_S, TREND_S, LagPoint, latest_until, slow_word, thin
-from logctl.admin.groups.lag.verdict import PATIENCE_S, LagVerdict
+from logctl.admin.groups.lag.verdict import LagVerdict
 from logctl.admin.groups.lag.words import Word
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted

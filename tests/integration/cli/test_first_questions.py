@@ -14,8 +14,7 @@ from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.groups.lag.commit_pattern import pattern_of
-from logctl.admin.groups.lag.probes import recent_logs
+from logctl.admin.groups.lag.commit_pattern import pattern_of, recent_logs
 from logctl.admin.health.causes.backlogs import BacklogReader
 from logctl.client.admin.partition_offsets import edges
 from logctl.common.errors import AccessDenied, Unreachable

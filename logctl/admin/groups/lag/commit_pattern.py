@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from statistics import median_low
 from typing import Final, NamedTuple
 
 from logctl.admin.timeline.group_log import GroupLog
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.routing import Cluster
+
+PAST_S: Final = 1200
+"""How much of a group's past is read."""
+_RECENT_BYTES: Final = 256 << 10
+
+PATIENCE_S: Final = 90.0
+"""Longer than the usual intervals: Connect sinks commit every 60 s, and transactions time out after 60 s."""
+MAX_PATIENCE_S: Final = 1200.0
 
 _COMMITS_KEPT: Final = 9
 _COMMITS_NEEDED: Final = 3
@@ -35,3 +46,22 @@ def pattern_of(log: GroupLog) -> CommitPattern:
             is_forward = all(earlier.offset <= later.offset for earlier, later in pairwise(latest))
             is_self_assigned |= is_forward and latest[0].at_ms > changed_ms
     return CommitPattern(active_ms, min(intervals_ms) / 1000 if intervals_ms else None, is_self_assigned)
+
+
+def patience_for(interval_s: float) -> float:
+    """Return how long a position may stand still in a group that commits at this interval. One commit may fail."""
+    return min(MAX_PATIENCE_S, max(PATIENCE_S, 2.5 * interval_s))
+
+
+def recent_logs(cluster: Cluster, members: Mapping[str, frozenset[str]], deadline: Deadline) -> dict[str, GroupLog]:
+    """Return the newest records of the groups that can be read. `members`: the member ids of each group."""
+    return present_logs(cluster, members, [now_ms() - PAST_S * 1000], deadline, _RECENT_BYTES)
+
+
+def present_logs(
+    cluster: Cluster, members: Mapping[str, frozenset[str]], times_ms: Sequence[int], deadline: Deadline, max_bytes: int
+) -> dict[str, GroupLog]:
+    from logctl.admin.timeline.offsets_topic import read_group_logs
+
+    logs = read_group_logs(cluster, members, times_ms, deadline, max_bytes)
+    return {name: log for name, log in logs.items() if log.reaches_present}

@@ -17,8 +17,9 @@ from dataclasses import dataclass, field
 from statistics import median_low
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.groups.lag.commit_pattern import MAX_PATIENCE_S, patience_for
 from logctl.admin.groups.lag.trend import SLACK_S, TREND_S, thin
-from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
+from logctl.admin.groups.lag.verdict import USUAL_INTERVAL_S
 from logctl.client.positions import TopicPartition
 
 if TYPE_CHECKING:

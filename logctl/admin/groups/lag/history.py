@@ -14,11 +14,11 @@ from dataclasses import dataclass
 from operator import ge
 from typing import Final, NamedTuple
 
+from logctl.admin.groups.lag.commit_pattern import patience_for
 from logctl.admin.groups.lag.habits import Habits
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.rebalances import Rebalances
 from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, latest_until, thin
-from logctl.admin.groups.lag.verdict import patience_for
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.admin.topics.streams_ownership import is_purged_by
 from logctl.client.positions import TopicPartition

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.groups.lag.commit_pattern import PAST_S
 from logctl.admin.groups.lag.history import GroupHistory
 from logctl.admin.groups.lag.model import LagModel
-from logctl.admin.groups.lag.probes import PAST_S, ClusterProbes
+from logctl.admin.groups.lag.probes import ClusterProbes
 
 if TYPE_CHECKING:
     from logctl.admin.timeline.group_log import GroupLog

@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.groups.lag.commit_pattern import PAST_S, present_logs, recent_logs
 from logctl.admin.groups.lag.declared import allowed_delays
 from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.whole_topics import is_unstarted
@@ -28,10 +29,7 @@ if TYPE_CHECKING:
     from logctl.security.quotas import Names
 
 CONSUMER_RATE: Final = "consumer_byte_rate"
-PAST_S: Final = 1200
-"""How much of a group's past is read."""
 _AGES_S: Final = (*range(PAST_S, 600, -40), *range(600, 180, -20), *range(180, 0, -10), 5)
-_RECENT_BYTES: Final = 256 << 10
 _EARLIER_BYTES: Final = 2 << 20
 """Both are for each partition of the offsets topic."""
 _TIMEOUT_S: Final = 5.0
@@ -99,7 +97,7 @@ class ClusterProbes:
 
     def earlier_logs(self, groups: Collection[Group], times_ms: Sequence[int]) -> dict[str, GroupLog]:
         """Return more of the groups' records, at least those near some of these times."""
-        return _logs(self._cluster, _member_ids(groups), times_ms, self._deadline, _EARLIER_BYTES)
+        return present_logs(self._cluster, _member_ids(groups), times_ms, self._deadline, _EARLIER_BYTES)
 
     def earlier_ends(self, lags: Sequence[GroupLag], present_ms: int) -> EarlierEnds:
         """Return where the partitions of these groups ended at the times of the past."""
@@ -151,20 +149,6 @@ class ClusterProbes:
         needed = max((int(entry.value or 1) for entry in described.get(OFFSETS_TOPIC, ())), default=1)
         refusing = {entry.partition_index for entry in shrunk if len(entry.isr_nodes) < needed}
         return [group for group in groups if partition_for(group, len(partitions)) in refusing]
-
-
-def recent_logs(cluster: Cluster, members: Mapping[str, frozenset[str]], deadline: Deadline) -> dict[str, GroupLog]:
-    """Return the newest records of the groups that can be read. `members`: the member ids of each group."""
-    return _logs(cluster, members, [now_ms() - PAST_S * 1000], deadline, _RECENT_BYTES)
-
-
-def _logs(
-    cluster: Cluster, members: Mapping[str, frozenset[str]], times_ms: Sequence[int], deadline: Deadline, max_bytes: int
-) -> dict[str, GroupLog]:
-    from logctl.admin.timeline.offsets_topic import read_group_logs
-
-    logs = read_group_logs(cluster, members, times_ms, deadline, max_bytes)
-    return {name: log for name, log in logs.items() if log.reaches_present}
 
 
 def _member_ids(groups: Collection[Group]) -> dict[str, frozenset[str]]:

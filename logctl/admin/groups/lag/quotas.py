@@ -17,10 +17,11 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.groups.lag.commit_pattern import PATIENCE_S
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.probes import CONSUMER_RATE, ClusterProbes
 from logctl.admin.groups.lag.trend import latest_until
-from logctl.admin.groups.lag.verdict import PATIENCE_S, LagVerdict
+from logctl.admin.groups.lag.verdict import LagVerdict
 from logctl.admin.timeline.timeline import UNKNOWN
 
 if TYPE_CHECKING:

@@ -13,13 +13,12 @@ from itertools import pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.commit_pattern import CommitPattern, pattern_of
+from logctl.admin.groups.lag.commit_pattern import PATIENCE_S, CommitPattern, patience_for, pattern_of
 from logctl.admin.groups.lag.habits import LONG_WAIT_S
 from logctl.admin.groups.lag.history import CRASH_LOOP_OWNERS, GroupHistory
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.pace import Paces
 from logctl.admin.groups.lag.trend import TREND_S
-from logctl.admin.groups.lag.verdict import PATIENCE_S, patience_for
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.admin.timeline.timeline import UNKNOWN
 from logctl.client.admin.group_kinds import Member

@@ -25,6 +25,7 @@ import math
 from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
 
+from logctl.admin.groups.lag.commit_pattern import MAX_PATIENCE_S, PATIENCE_S, patience_for
 from logctl.admin.groups.lag.habits import UsualDelay
 from logctl.admin.groups.lag.history import (
     CRASH_LOOP_OWNERS,
@@ -35,7 +36,7 @@ from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.pace import Pace, Paces
 from logctl.admin.groups.lag.rebalances import REBALANCING_SHARE
 from logctl.admin.groups.lag.trend import SLACK_S, TREND_S, latest_until
-from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
+from logctl.admin.groups.lag.verdict import MAX_POLL_S, LagVerdict
 from logctl.admin.groups.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted

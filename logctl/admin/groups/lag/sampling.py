@@ -10,10 +10,11 @@ from typing import Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups
 from logctl.admin.groups.lag.alerts import Alerts, FailOn
+from logctl.admin.groups.lag.commit_pattern import PATIENCE_S
 from logctl.admin.groups.lag.listing import group_item
 from logctl.admin.groups.lag.measure import AgePrecision, PartitionLag
 from logctl.admin.groups.lag.monitor import LagMonitor
-from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict
+from logctl.admin.groups.lag.verdict import MAX_POLL_S, LagVerdict
 from logctl.admin.wording import counted, listed
 
 BRIEF_S: Final = 12.0

@@ -15,9 +15,6 @@ SEVERITY: Final[dict[str | None, int]] = {
 }  # fmt: skip
 """Of words and levels, from the best to the worst; no verdict is worse than a good one."""
 
-PATIENCE_S: Final = 90.0
-"""Longer than the usual intervals: Connect sinks commit every 60 s, and transactions time out after 60 s."""
-MAX_PATIENCE_S: Final = 1200.0
 MAX_POLL_S: Final = 300.0
 """How long consumers may by default work on the records of one poll."""
 USUAL_INTERVAL_S: Final = 5.0
@@ -55,11 +52,6 @@ class LagVerdict(NamedTuple):
     def lag_rate(self) -> float | None:
         """Return the records a second by which the lag grows; negative while it shrinks."""
         return None if self.commit_rate is None or self.produce_rate is None else self.produce_rate - self.commit_rate
-
-
-def patience_for(interval_s: float) -> float:
-    """Return how long a position may stand still in a group that commits at this interval. One commit may fail."""
-    return min(MAX_PATIENCE_S, max(PATIENCE_S, 2.5 * interval_s))
 
 
 def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int | None]) -> LagVerdict:
