@@ -11,8 +11,8 @@ from pathlib import Path
 from logctl.admin.catalogue.read_registry import RegisteredRead
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.consequence import ListedConsequence
-from logctl.admin.changes.listing import ListedPlan, ShownPlan
 from logctl.admin.changes.registry import CatalogueEntry, entries_of, module_of, nouns
+from logctl.admin.journal.listing import ListedPlan, ShownPlan
 from logctl.admin.playbooks.listings import ListedPlaybook, PlaybookRunItem
 from logctl.api import exports
 from logctl.api.values import DURATIONS, parameters_of, python_name

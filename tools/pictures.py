@@ -8,8 +8,8 @@ from support.dashboard import Dashboard
 from support.replayed import running
 from support.waiting import wait_until
 
-from logctl.admin.changes.journal import written_by
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+from logctl.admin.journal.journal import written_by
 from logctl.sandbox.demo.cluster import demo_cluster
 from logctl.tui.app import DashboardApp
 from logctl.tui.data.cluster import ShownCluster

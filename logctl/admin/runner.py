@@ -36,16 +36,16 @@ from logctl.admin.changes.operation import (
     Unresolved,
     refuse_other_services,
 )
-from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import plan_kinds
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
-from logctl.admin.consequences.assessment import assess
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
+from logctl.admin.effects.assessment import assess
+from logctl.admin.journal.recorded_clusters import refuse_other_cluster
+from logctl.admin.journal.team_topics import discover_ahead, may_be_shared
 from logctl.admin.plugins import hooks, service_commands
 from logctl.admin.rules.plan_check import rules_check
-from logctl.admin.sharing.topics import discover_ahead, may_be_shared
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import (
@@ -59,7 +59,7 @@ from logctl.common.errors import (
 )
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.rules.rules_file import SiteRules
 
 
@@ -120,7 +120,7 @@ class ChangeRun:
     def estimate(self, *, warnings_only: bool = False) -> None:
         """Add the consequences to the plan: all for a preview, or only the warnings, which cost fewer requests."""
         if self.plan.consequences is None:
-            from logctl.admin.consequences.estimates import consequences_of
+            from logctl.admin.effects.estimates import consequences_of
 
             consequences = consequences_of(self.plan, self.session, warnings_only=warnings_only)
             self.plan = self.plan._replace(consequences=consequences)
@@ -165,7 +165,7 @@ class ChangeRun:
             if kind.after_success:
                 kind.after_success(self.plan, self.session)
         if may_be_shared(self.session.cluster):
-            from logctl.admin.unfinished.closing import close_settled
+            from logctl.admin.team.closing import close_settled
 
             close_settled(self.session, self.whole_plan, self.origin.resumes or self.origin.undoes)
 
@@ -196,8 +196,8 @@ class ChangeRun:
                 message = "the rules cannot be overridden without the audit journal, which keeps the reason"
                 raise Declined(message, "unset LOGCTL_JOURNAL")
             return None
-        from logctl.admin.changes.journal import Invocation
-        from logctl.admin.changes.team.journals import journal_to_write
+        from logctl.admin.journal.journal import Invocation
+        from logctl.admin.journal.journals import journal_to_write
 
         session, target = self.session, self.session.target
         circumstances = Invocation(
@@ -292,7 +292,7 @@ def journalled_target(given: ClusterTarget, record: JournalledPlan) -> ClusterTa
 def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
     """Plan the undo of a plan of the journal. Raises Declined if that plan is running or was undone, and otherwise as
     `UndoPlan.plan`."""
-    from logctl.admin.changes.undo import UndoPlan
+    from logctl.admin.journal.undo import UndoPlan
 
     record.refuse_unsettled("undone")
     return plan_change(session, UndoPlan(record, session.target), origin._replace(undoes=record.plan_id))
@@ -362,7 +362,7 @@ def _remaining_run(
 def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
     """Return the run of what is left of a plan of the journal. Nothing is left of a plan that ended as done, even if
     the old state is back. Raises as `resume_plan`."""
-    from logctl.admin.changes.team.review import claimed_plan, refusing_nonsense, with_claimed_author
+    from logctl.admin.journal.review import claimed_plan, refusing_nonsense, with_claimed_author
 
     if not record.is_foreign:
         run, snapshot = _journalled_run(session, with_claimed_author(record.plan(), record), record, origin)
@@ -374,8 +374,8 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
 
 def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
     """Return the run in which the due steps of another machine's plan are planned again."""
-    from logctl.admin.changes.team.review import review_wants, reviewed, with_claimed_author
-    from logctl.admin.changes.team.shared_actions import AUTHOR_SAVES
+    from logctl.admin.journal.review import review_wants, reviewed, with_claimed_author
+    from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 
     session, due = claimed.session, claimed.plan
     snapshot = observe(session, wants := review_wants(due.steps))
@@ -392,7 +392,7 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
 
 
 def _journalled_run(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> tuple[ChangeRun, Snapshot]:
-    from logctl.admin.changes.history import DONE
+    from logctl.admin.journal.history import DONE
 
     source, snapshot = f"plan {record.plan_id}", observe(session, plan.wants)
     run = _remaining_run(session, plan, snapshot, source, origin, record.done, tuple(record.steps))
@@ -429,7 +429,7 @@ def _checked_rules(session: Session, plan: Plan) -> RulesCheck:
     session = session.until(Deadline(session.timeout_s, whole=session.deadline))
 
     def judge(rules: SiteRules) -> list[str]:
-        from logctl.admin.rules.violations import broken_rules
+        from logctl.admin.effects.broken_rules import broken_rules
 
         return broken_rules(rules, plan, session)
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from logctl.admin.changes.history import History, read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.listing import ListedPlan, ShownPlan, listed, shown
-from logctl.admin.changes.recorded_clusters import Record, records_of
-from logctl.admin.changes.team.reading import (
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.journal.history import History, read_history
+from logctl.admin.journal.history_filter import HistoryFilter
+from logctl.admin.journal.journal import Journal
+from logctl.admin.journal.listing import ListedPlan, ShownPlan, listed, shown
+from logctl.admin.journal.reading import (
     SHARED_TIMEOUT_S,
     UNSHARED_TIMEOUT_S,
     local_journal_after,
     may_be_shared,
     whole_journal,
 )
-from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.history_filter import HistoryFilter
+from logctl.admin.journal.recorded_clusters import Record, records_of
 from logctl.api.messages import Messages, hints_in_tracebacks
 from logctl.api.nouns.audit import AuditCommands
 from logctl.api.sessions import Sessions

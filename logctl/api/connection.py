@@ -9,11 +9,11 @@ from contextlib import AbstractContextManager
 from typing import Self, TypeVar
 
 from logctl.admin.changes.arguments import VALUE_TYPES
-from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.contexts.property_names import is_secret
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import chosen_target
+from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.runner import Origin, journalled_target, plan_resume, plan_undo
 from logctl.api.audit import Audit, history_for
 from logctl.api.delays import GroupDelays

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from logctl.admin.groups.lag.delay_commands import ListedDelay, list_delays, set_delay, unset_delay
+from logctl.admin.lag.delay_commands import ListedDelay, list_delays, set_delay, unset_delay
 from logctl.api.commands import Commands
 from logctl.api.messages import hints_in_tracebacks
 from logctl.api.values import OMITTED, Duration, Names, plain_value, selection

@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, closing
 from typing import Any, Literal
 
-from logctl.admin.changes.history import DONE
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import DONE
 from logctl.admin.playbooks import launch, planning
 from logctl.admin.playbooks.account import RunAccount, plan_text
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook

@@ -4,13 +4,13 @@ from logctl.admin.acls.listing import ExplainedAccess
 from logctl.admin.acls.listing import ListedAcl
 from logctl.admin.catalogue.record import PartitionOffsets
 from logctl.admin.changes.consequence import ListedConsequence
-from logctl.admin.changes.listing import ListedPlan
-from logctl.admin.changes.listing import ShownPlan
-from logctl.admin.clients.listing import ListedClient
+from logctl.admin.journal.listing import ListedPlan
+from logctl.admin.journal.listing import ShownPlan
+from logctl.admin.quotas.client_listing import ListedClient
 from logctl.admin.compaction.listing import ListedCompaction
 from logctl.admin.configs.listing import DifferenceItem
 from logctl.admin.configs.listing import SettingItem
-from logctl.admin.groups.lag.listing import LaggingGroup
+from logctl.admin.lag.listing import LaggingGroup
 from logctl.admin.groups.listing import DescribedGroup
 from logctl.admin.groups.listing import ListedGroup
 from logctl.admin.groups.listing import MemberOfGroup

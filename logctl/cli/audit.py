@@ -9,7 +9,7 @@ import typer
 
 from logctl.admin.catalogue import audit as catalogue
 from logctl.admin.changes.consequence import consequences_cell
-from logctl.admin.changes.listing import (
+from logctl.admin.journal.listing import (
     LAST_COLUMNS,
     LISTED,
     UNNAMED,
@@ -25,7 +25,7 @@ from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.admin.listings.setting_values import with_units
-from logctl.admin.wording import with_letters
+from logctl.admin.listings.wording import with_letters
 from logctl.cli.audit_rules import rules_command
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
@@ -35,10 +35,10 @@ from logctl.common.errors import Declined, OperationFailed, StalePlan
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from logctl.admin.changes.history import History, JournalledPlan
-    from logctl.admin.changes.journal import Journal
     from logctl.admin.contexts.session import Session
     from logctl.admin.contexts.target import ClusterTarget
+    from logctl.admin.journal.history import History, JournalledPlan
+    from logctl.admin.journal.journal import Journal
     from logctl.admin.runner import ChangeRun, Origin
 
 PlanId = Annotated[
@@ -174,8 +174,8 @@ def list_command(
       logctl audit list --state interrupted
       logctl audit list --topic orders --since 7d
     """
-    from logctl.admin.changes.recorded_clusters import context_names
-    from logctl.admin.history_filter import HistoryFilter
+    from logctl.admin.journal.history_filter import HistoryFilter
+    from logctl.admin.journal.recorded_clusters import context_names
     from logctl.cli.shell.journal_selection import listed_target, records_to_list
 
     wanted = HistoryFilter(
@@ -221,8 +221,8 @@ def show_command(
     Example:
       logctl audit show last
     """
-    from logctl.admin.changes.journal import Journal
     from logctl.admin.contexts.target import recorded_target
+    from logctl.admin.journal.journal import Journal
     from logctl.cli.shell.journal_selection import listed_target
 
     wanted, target, local = required(plan_id, UNNAMED), listed_target(place, bootstrap, context), _history()
@@ -285,7 +285,7 @@ def _carry_out(
     record: JournalledPlan,
     wanted: str,
 ) -> int:
-    from logctl.admin.changes.team.reading import current_record
+    from logctl.admin.journal.reading import current_record
     from logctl.admin.runner import Origin, journalled_target
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
@@ -311,7 +311,7 @@ def _candidates(call: CommonOptions, wanted: str, *, for_undo: bool) -> History:
 
 
 def _with_team(local: History, target: ClusterTarget) -> tuple[Journal, History]:
-    from logctl.admin.changes.history import read_history
+    from logctl.admin.journal.history import read_history
     from logctl.cli.shell.journal_selection import selected_journal
 
     journal = selected_journal(target, local)
@@ -319,8 +319,8 @@ def _with_team(local: History, target: ClusterTarget) -> tuple[Journal, History]
 
 
 def _history() -> History:
-    from logctl.admin.changes.history import read_history
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.journal.history import read_history
+    from logctl.admin.journal.journal import Journal
 
     history = read_history(Journal())
     if history.damaged:

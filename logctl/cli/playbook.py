@@ -230,7 +230,7 @@ def resume(
       logctl playbook resume last
       logctl playbook resume 1nk3v8q2xa --playbook backfill.yaml
     """
-    from logctl.admin.changes.history import DONE
+    from logctl.admin.journal.history import DONE
     from logctl.admin.playbooks.launch import plan_run, refuse_begun_rollback
     from logctl.admin.playbooks.shared_runs import playbook_to_resume
     from logctl.cli.shell.session import connected
@@ -449,7 +449,7 @@ def _front(
 
 def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookRecord:
     """The run, unless another process carries it out or it was taken back. Raises Declined."""
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.journal.journal import Journal
     from logctl.admin.playbooks.launch import refuse_unseen_work, refuse_unsettled
     from logctl.admin.playbooks.runs import PlaybookRuns, read_runs
     from logctl.cli.shell.journal_selection import records_to_search, selected_journal

@@ -182,7 +182,7 @@ def run_command(
 def _check_topic(call: ServiceCall, store: StoreSettings, form: Format) -> int:
     """Print the problems of the topic, and return the exit code."""
     from logctl.admin.contexts.session import FrontEnd, session_with
-    from logctl.admin.wording import counted
+    from logctl.admin.listings.wording import counted
     from logctl.cli.local.terminal import Terminal
     from logctl.cli.shell import output
     from logctl.cli.shell.exits import Exit

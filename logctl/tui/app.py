@@ -18,7 +18,7 @@ from textual.app import App, ComposeResult
 from textual.binding import Binding, BindingType
 from textual.message import Message
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.system import console
 from logctl.tui.charts.keys import with_chart_actions

@@ -8,7 +8,8 @@ from support.syntax_trees import IN_ONE_WORKER, nodes_of
 pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 POSIX_ONLY = ("logctl/local/", "logctl/sandbox/", "logctl/cli/apache/link.py")
-WRITES_FOR_SH = ("logctl/common/system/", "logctl/admin/remote/", "logctl/admin/contexts/ssh")
+WRITES_FOR_SH = ("logctl/common/system/", "logctl/admin/remote/")
+WRITES_FOR_SH += tuple(f"logctl/admin/contexts/{name}.py" for name in ("askpass", "openssh_login", "ssh_config"))
 
 
 def uses_locale(path, call):

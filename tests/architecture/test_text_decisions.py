@@ -17,9 +17,9 @@ FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",
     "admin/expressions/expressions.py:_syntax": "the CEL library",
     "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
-    "admin/contexts/ssh/connection.py:_unreachable": "paramiko",
-    "admin/contexts/ssh/openssh_login.py:connect": "ssh",
-    "admin/contexts/ssh/openssh_login.py:_failure": "ssh",
+    "admin/contexts/ssh_connection.py:_unreachable": "paramiko",
+    "admin/contexts/openssh_login.py:connect": "ssh",
+    "admin/contexts/openssh_login.py:_failure": "ssh",
     "security/proxy_tunnel.py:connect": "python-socks",
     "security/sasl/exchange.py:_refused": "Amazon MSK",
     "cli/misuse.py:corrected": "Click",
@@ -45,9 +45,9 @@ FOREIGN_TEXT = {
 }
 """The functions that read the text of another program or library."""
 STORED_TEXT = {
-    "admin/changes/history.py:_error_code": "an error that an earlier release has journalled",
+    "admin/journal/history.py:_error_code": "an error that an earlier release has journalled",
     "admin/changes/plan_files.py:state_file_owners": "the owners, which a stored plan has only in its title",
-    "admin/history_filter.py:_authors": "the author of a journal entry, with the caller of sudo",
+    "admin/journal/history_filter.py:_authors": "the author of a journal entry, with the caller of sudo",
     "admin/state/lint.py:_finding": "the FILE:LINE with which every reader of files begins its errors",
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",
     "engine/simulation/machine.py:_log_event": "a simulated node's log, in which an internal fault fails the run",
@@ -157,4 +157,4 @@ def test_no_code_reads_the_errors_that_a_logctl_command_prints():
         if name_of(call.func) in _STRING_TESTS | _CUTS
         and any(isinstance(part, ast.Constant) and part.value in ("error: ", "hint: ") for part in call.args)
     }
-    assert reading == {"admin/wording.py:last_lines"}  # only leaves out advice from the output of any command
+    assert reading == {"admin/listings/wording.py:last_lines"}  # only leaves out advice from the output of any command

@@ -199,7 +199,7 @@ def ask(bootstrap: str) -> None:
     import gc
 
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag.reading import lag_of_groups
+    from logctl.admin.groups.lag_reading import lag_of_groups
     from logctl.client.connection.client import Client, parse_addresses
     from logctl.client.deadline import Deadline
     from logctl.client.routing import Cluster

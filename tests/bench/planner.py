@@ -23,10 +23,10 @@ sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 from bench.table import verdict  # noqa: E402
 from support import skewed_layouts as skewed  # noqa: E402
 
-from logctl.admin.balance.evenness import gaps_of  # noqa: E402
-from logctl.admin.balance.layout import BalanceGoal, PlacedPartition, added  # noqa: E402
-from logctl.admin.balance.planner import balance  # noqa: E402
-from logctl.admin.balance.waves import ReplicaMove, stages, waves  # noqa: E402
+from logctl.admin.moves.balance.evenness import gaps_of  # noqa: E402
+from logctl.admin.moves.balance.layout import BalanceGoal, PlacedPartition, added  # noqa: E402
+from logctl.admin.moves.balance.planner import balance  # noqa: E402
+from logctl.admin.moves.balance.waves import ReplicaMove, stages, waves  # noqa: E402
 
 # Partitions, brokers before, brokers after, with three racks.
 QUALITY = ((200, 5, 6, False), (200, 6, 5, False), (2000, 12, 15, True), (2000, 12, 11, False), (10_000, 30, 33, True))

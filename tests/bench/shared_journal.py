@@ -24,8 +24,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from support.clusters.engines import started
 from support.team import Operator, share, team_table
 
-from logctl.admin.changes.team.privacy import published
-from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
+from logctl.admin.journal.privacy import published
+from logctl.admin.journal.team_topics import HISTORY, OPEN_WORK
 
 GOAL_S = 0.3
 ROUNDS = 7

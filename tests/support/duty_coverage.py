@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-FOLDERS = ("topics", "configs", "moves", "compaction", "acls", "quotas", "users", "groups", "consequences", "changes")
+FOLDERS = ("topics", "configs", "moves", "compaction", "acls", "quotas", "users", "groups", "effects", "changes")
+FOLDERS += ("lag", "journal", "partitions")
 TRACED_TESTS = ("tests/integration/admin/", *(f"tests/unit/admin/{folder}/" for folder in FOLDERS))
 
 

@@ -100,7 +100,7 @@ def _run(order: dict[str, Any]) -> None:
 
 
 def _kill_at(kill: Kill) -> None:
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.journal.journal import Journal
 
     append = Journal._append
     count = 0

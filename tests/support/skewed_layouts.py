@@ -3,7 +3,7 @@
 import random
 from collections import Counter
 
-from logctl.admin.balance.layout import PlacedPartition
+from logctl.admin.moves.balance.layout import PlacedPartition
 
 
 def racks(brokers):

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from support.fixtures.cli import run_in_process
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import team_topics
+from logctl.admin.journal.tables import table_of
+from logctl.admin.journal.team_topics import team_topics
 
 
 class Operator:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from logctl.admin.expressions.parameters import TYPES
+from logctl.admin.listings.wording import first_paragraph
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED, fields_of
 from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import STEP_KINDS, read_file
-from logctl.admin.wording import first_paragraph
 from tools.playbook_schema import playbook_schema
 
 

@@ -18,8 +18,8 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.plugins import hooks
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.acls import (
     RANGES_SINCE,
     create_acls,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from logctl.admin.acls.acls import Grant, RevokeRules
+from logctl.admin.acls.name_mismatch import refuse_certain
 from logctl.admin.acls.rules import (
     CLUSTER_NAME,
     Filter,
@@ -15,7 +16,6 @@ from logctl.admin.acls.rules import (
     word_from,
 )
 from logctl.admin.acls.unmatchable import acl_mismatches
-from logctl.admin.name_mismatch import refuse_certain
 from logctl.common.errors import UsageError
 from logctl.wire.addresses import java_spelling
 

@@ -22,7 +22,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.admin.acls import needs_parsing, range_support
 from logctl.client.admin.cluster import cluster_operations
 from logctl.client.description import Trait, description_of

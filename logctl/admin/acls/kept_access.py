@@ -11,7 +11,7 @@ from logctl.admin.acls.explanations import acl_command
 from logctl.admin.acls.rules import OPERATIONS, Rule, rule_from
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.common.system import shell_words
 
 _SHOWN: Final = 8

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from logctl.admin.changes.consequence import Consequence, note
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.admin.users import list_users
 from logctl.client.names import or_near
 from logctl.common.errors import LogctlError

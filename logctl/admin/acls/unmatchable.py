@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from logctl.admin.acls.name_mismatch import NameMismatch, subject_mismatch
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Rule
-from logctl.admin.name_mismatch import NameMismatch, subject_mismatch
 from logctl.client.names import legal
 from logctl.security.distinguished_name import brokers_spelling
 from logctl.security.quotas import user_of

@@ -345,7 +345,7 @@ def preset_team(
     running changes and playbooks. The changes themselves need their own ACLs.
     """
     from logctl.admin.acls.arguments import preset_of, principals_of
-    from logctl.admin.team_setup.rights import team_acls
+    from logctl.admin.team.rights import team_acls
 
     return preset_of(team_acls(principals_of(principal, (), host, ()), read_only=read_only), remove)
 

@@ -31,7 +31,7 @@ def share(
     resources, users and hosts, and settings, ACLs and quotas, but no secrets or records. `logctl acl preset team`
     grants the rights. Changes from before this command stay on their machines.
     """
-    from logctl.admin.team_setup.operations import ShareJournal, parse_retention_ms
+    from logctl.admin.team.sharing import ShareJournal, parse_retention_ms
 
     return ShareJournal(None if retention is None else parse_retention_ms(retention), rules)
 
@@ -45,7 +45,7 @@ def unshare(
     Each machine keeps the journal of its own changes. While the cluster has rules, deleting the journal needs
     --override-rules.
     """
-    from logctl.admin.team_setup.operations import UnshareJournal
+    from logctl.admin.team.sharing import UnshareJournal
 
     return UnshareJournal(rules_only)
 
@@ -59,6 +59,6 @@ def close(
     Completed steps stay in effect, and so do throttles and temporary settings. Use this command for work that can be
     neither resumed nor undone, or that is no longer wanted. The history keeps the entries.
     """
-    from logctl.admin.unfinished.closing import CloseWork
+    from logctl.admin.team.closing import CloseWork
 
     return CloseWork(work_id)

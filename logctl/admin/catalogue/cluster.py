@@ -9,7 +9,6 @@ from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, RowsFac
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.clients.listing import CLIENTS, ListedClient
 from logctl.admin.health.causes.listing import HEALTH, Health, cause_summary, folded, health_item, repeats_finding
 from logctl.admin.health.causes.model import SERVICE_KINDS, Cause
 from logctl.admin.listings.listing import ReadOutcome, View
@@ -28,6 +27,7 @@ from logctl.admin.nodes.cluster_listing import (
     quorum_item,
 )
 from logctl.admin.nodes.listing import ids_text
+from logctl.admin.quotas.client_listing import CLIENTS, ListedClient
 from logctl.client.names import is_internal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 
@@ -309,7 +309,7 @@ def clients(
     Details:
     Clusters without logctl nodes show the members of groups, and idempotent producers with their records a second.
     """
-    from logctl.admin.clients.monitor import ClientMonitor
+    from logctl.admin.quotas.client_monitor import ClientMonitor
     from logctl.client.admin.clients import ClientFilter
     from logctl.client.names import check_name
 

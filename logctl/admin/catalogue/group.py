@@ -11,8 +11,6 @@ from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.groups.lag.alerts import FailOn, alerts, lag_with_blocked
-from logctl.admin.groups.lag.listing import LAG, LaggingGroup
 from logctl.admin.groups.listing import (
     DESCRIBED,
     LISTED,
@@ -24,6 +22,8 @@ from logctl.admin.groups.listing import (
     with_tasks,
 )
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
+from logctl.admin.lag.alerts import FailOn, alerts, lag_with_blocked
+from logctl.admin.lag.listing import LAG, LaggingGroup
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.timeline.listing import GROUP_HISTORY
@@ -271,7 +271,7 @@ def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
 
 
 def _unknown_sums(lags: list[GroupLagFacts]) -> str:
-    from logctl.admin.wording import listed
+    from logctl.admin.listings.wording import listed
 
     if not (groups := [lag["group"] for lag in lags if lag["records"] is None and lag["unknown"]]):
         return ""
@@ -325,9 +325,9 @@ def lag(
     topics that the user may not describe, so give a monitoring user `describe` on both. With --patience or --fail-on,
     sampling goes on, also beyond --for, until the verdicts that decide the exit code are known.
     """
-    from logctl.admin.groups.lag.measure import AgePrecision
-    from logctl.admin.groups.lag.report import lag_poller
+    from logctl.admin.groups.lag_figures import AgePrecision
     from logctl.admin.health.causes.mutes import batch_jobs
+    from logctl.admin.lag.report import lag_poller
 
     limits = alerts(lag, time_lag, fail_on)
     if time_lag is not None and time is False:
@@ -367,9 +367,9 @@ def history(
     Writes are counted by the records' timestamps, and reads by the group's commits. Lag, reads and events need the
     right to read __consumer_offsets. Times are in UTC.
     """
-    from logctl.admin.changes.team.cluster_plans import readable_plans
     from logctl.admin.groups.group_history import group_history
-    from logctl.admin.timeline.period import parse_period
+    from logctl.admin.journal.cluster_plans import readable_plans
+    from logctl.admin.listings.period import parse_period
     from logctl.admin.timeline.views import history_view
     from logctl.common.amounts import size_bytes
 
@@ -401,8 +401,8 @@ def peek_(
     """
     from logctl.admin.groups.peek import peek
     from logctl.admin.groups.reset import parse_scope
-    from logctl.admin.topics.dashed_names import partition_words
-    from logctl.admin.wording import listed
+    from logctl.admin.listings.wording import listed
+    from logctl.admin.partitions.dashed_names import partition_words
 
     names = [*dict.fromkeys([group, *named] if group else named)]
     if not names:
@@ -556,7 +556,7 @@ def delete_offsets(
     """
     from logctl.admin.groups.operations import DeleteOffsets
     from logctl.admin.groups.reset_request import topics_of
-    from logctl.admin.topics.dashed_names import for_partitions
+    from logctl.admin.partitions.dashed_names import for_partitions
 
     def build(words: tuple[str, ...]) -> Operation:
         scope = topics_of(words, all_topics, patterns=topics_matching) or ()

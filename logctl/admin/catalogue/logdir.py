@@ -113,8 +113,8 @@ def move(
     """
     from logctl.admin.moves.limits import parse_rate
     from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.admin.topics.partitions import parse_places
 
     rate = None if throttle is None else parse_rate(throttle)
     path = to and posixpath.normpath(to)

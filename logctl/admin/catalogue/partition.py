@@ -99,8 +99,8 @@ def list_(
     With several fault filters, a partition is listed if it matches any of them. Topics may be shell patterns
     ('order*'). Replaces kafka-topics --describe with its filters.
     """
-    from logctl.admin.topics.dashed_names import partition_words
-    from logctl.admin.topics.partitions import parse_places
+    from logctl.admin.partitions.dashed_names import partition_words
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.topics import TopicSelection, list_partitions
 
     meant = parse_places([*partition_words(session, partitions), *topic])
@@ -167,9 +167,9 @@ def elect(
     An unclean election can lose acknowledged records, so it needs confirmation or -y. logctl's nodes elect the longest
     running replica, and the preview gives the offset at which its log ends. Replaces kafka-leader-election.
     """
-    from logctl.admin.topics.elections import Elect, ElectionType, read_places
+    from logctl.admin.partitions.elections import Elect, ElectionType, read_places
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
 
     if preferred == unclean:
@@ -273,8 +273,8 @@ def transfer_leader(
 ) -> Operation | Unresolved:
     """Make a broker the preferred leader of partitions, and elect it. Nothing is copied."""
     from logctl.admin.moves.leader_transfer import TransferLeader
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.admin.topics.partitions import parse_places
 
     return for_topic_partitions(partitions, matching, lambda words: TransferLeader(parse_places(words), to))
 
@@ -293,8 +293,8 @@ def cancel_move(
     Replaces kafka-reassign-partitions --cancel.
     """
     from logctl.admin.moves.cancel import CancelMoves
-    from logctl.admin.topics.dashed_names import for_partitions
-    from logctl.admin.topics.partitions import parse_places
+    from logctl.admin.partitions.dashed_names import for_partitions
+    from logctl.admin.partitions.partitions import parse_places
 
     if bool(partitions) == everywhere:
         raise UsageError("select the reassignments to cancel with either TOPIC[:PARTITION] or --all")

@@ -130,7 +130,7 @@ def set_(
 
     Replaces kafka-configs --alter --add-config.
     """
-    from logctl.admin.name_mismatch import refuse_certain
+    from logctl.admin.acls.name_mismatch import refuse_certain
     from logctl.admin.quotas.quotas import ChangeQuota, parse_limit, parts_of, subject_of
     from logctl.admin.quotas.unmatchable import quota_mismatches
 

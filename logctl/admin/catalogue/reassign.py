@@ -345,8 +345,8 @@ def cancel(partitions: Places = (), *, matching: MatchingTopics = (), allow: All
     Completed moves are kept; `logctl reassign rollback` reverts them. Replaces kafka-reassign-partitions --cancel.
     """
     from logctl.admin.moves.cancel import CancelMoves
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.admin.topics.partitions import parse_places
 
     return for_topic_partitions(
         partitions, matching, lambda words: CancelMoves(parse_places(words) if words else None, allow), is_optional=True

@@ -148,7 +148,7 @@ def describe(
     Replaces kafka-topics --describe, and selects partitions by the same rules.
     """
     from logctl.admin.catalogue.topic_views import descriptions
-    from logctl.admin.topics import partitions
+    from logctl.admin.partitions import partitions
 
     meant = _selection(topics, regex, exclude_internal, topic_id, if_exists)
     flags = {
@@ -211,8 +211,8 @@ def history(
     A terminal gets a chart; a pipe and -o wide get a table. The figures come from the records' timestamps, so nothing
     has to run beforehand. What the cluster no longer knows is a gap with its reason. Times are in UTC.
     """
+    from logctl.admin.listings.period import parse_period
     from logctl.admin.timeline.history import topic_history
-    from logctl.admin.timeline.period import parse_period
     from logctl.admin.timeline.views import history_view
 
     period = parse_period(since, until, step)
@@ -253,8 +253,8 @@ def create(
     Replaces kafka-topics --create.
     """
     from logctl.admin.configs.input import plain_settings
+    from logctl.admin.partitions.partitions import parse_assignment
     from logctl.admin.topics.changes import CreateTopic, combined
-    from logctl.admin.topics.partitions import parse_assignment
 
     brokers = parse_assignment(replica_assignment)
     settings = plain_settings(config or {})
@@ -291,10 +291,10 @@ def alter(
     are in sync. Replaces kafka-topics --alter.
     """
     from logctl.admin.configs.input import plain_settings
+    from logctl.admin.partitions.partitions import parse_assignment
     from logctl.admin.topics.alter import AlterTopic
     from logctl.admin.topics.changes import combined
     from logctl.admin.topics.matching import for_topics
-    from logctl.admin.topics.partitions import parse_assignment
 
     named = tuple(filter(None, topic))
     settings: dict[str, str | None] = {**plain_settings(config or {})}
@@ -383,8 +383,8 @@ def add_partitions(
 
     A key may then map to another partition, and partitions cannot be removed again.
     """
+    from logctl.admin.partitions.partitions import parse_assignment
     from logctl.admin.topics.growth import AddPartitions
-    from logctl.admin.topics.partitions import parse_assignment
 
     return AddPartitions(topic, total, parse_assignment(replica_assignment))
 
@@ -452,9 +452,9 @@ def trim(
     confirmation or -y. A compacted topic gets the policy `delete`, without retention limits, for the time of the
     deletion. Replaces kafka-delete-records.
     """
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
     from logctl.admin.topics.matching import for_topic_partitions
-    from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
 
     if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:

@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import listed
 from logctl.admin.topics.listing import (
     DESCRIBED,
     DescribedTopic,
@@ -18,7 +19,6 @@ from logctl.admin.topics.listing import (
 )
 from logctl.admin.topics.topics import FoundTopics, TopicSelection, pages
 from logctl.admin.topics.usage_listing import FEW_TOPICS, USAGE_COLUMNS, TopicUsage
-from logctl.admin.wording import listed
 from logctl.client.reading import one_reading, together
 from logctl.common.errors import LogctlError, OperationFailed
 
@@ -27,8 +27,8 @@ _USAGE_TIMEOUT_S: Final = 5.0
 
 def with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None, watch_s: float) -> View:
     """Add each topic's usage to a list of topics. With `idle_s`, keep only the topics that were idle for so long."""
-    from logctl.admin.usage.idle_topics import idle_topics
-    from logctl.admin.usage.topic_usage import topic_usage
+    from logctl.admin.topics.idle_topics import idle_topics
+    from logctl.admin.topics.topic_usage import topic_usage
 
     usage, failures = topic_usage(session.cluster, found.topics, session.deadline)
     items = [{**item, "usage": usage[item["name"]]} for item in view.items]
@@ -68,7 +68,7 @@ def descriptions(
         """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
         if not (usage or (usage is None and page is first and len(first.topics) <= FEW_TOPICS)):
             return {}
-        from logctl.admin.usage.topic_usage import topic_usage
+        from logctl.admin.topics.topic_usage import topic_usage
 
         deadline = session.deadline if usage else session.deadline.at_most(_USAGE_TIMEOUT_S)
         by_topic, missing = topic_usage(session.cluster, page.topics, deadline)
@@ -102,7 +102,7 @@ def descriptions(
 
 def _page_before_usage(session: Session, meant: TopicSelection, following: Iterator[FoundTopics]) -> FoundTopics:
     """Return the next page, and meanwhile prepare for reading its usage."""
-    from logctl.admin.usage.topic_usage import prepare_usage
+    from logctl.admin.topics.topic_usage import prepare_usage
 
     meant.check()
     session.cluster.entrance(session.deadline)

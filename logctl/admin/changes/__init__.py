@@ -1,1 +1,1 @@
-"""Plans, their execution, and the journal of what was changed."""
+"""What all changes share: plans, actions and their effects, the guard, previews and the executor."""

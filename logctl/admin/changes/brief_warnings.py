@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 
 _PARTITION: Final = re.compile(r"(?<=partition )[\w.-]+:\d+")
 _NUMBER: Final = re.compile(r"(?<= )-?\d+\b")

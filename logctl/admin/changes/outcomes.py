@@ -12,7 +12,7 @@ from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.listings.cells import place_cell
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.local.node_engines import ENGINE_NAMES
 
 _FEW: Final = 6

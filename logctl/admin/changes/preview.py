@@ -22,7 +22,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value, with_units
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 
 _SHOWN: Final = 20
 _ROWS_SHOWN: Final = 11

@@ -11,7 +11,7 @@ from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 
 
 class PreviewTable(NamedTuple):

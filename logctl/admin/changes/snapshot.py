@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.hidden_topics import HiddenTopics, read_hidden_topics
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import with_letters
+from logctl.admin.listings.wording import with_letters
 from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline

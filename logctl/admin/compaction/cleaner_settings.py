@@ -25,18 +25,18 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
-from logctl.admin.changes.history import DONE, JournalledPlan
-from logctl.admin.changes.journal import entry_time
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
-from logctl.admin.changes.team.cluster_plans import LEASE_ADVICE, cluster_plans
-from logctl.admin.changes.team.journals import journal_to_read, journal_to_write
 from logctl.admin.compaction.segment_roll import MarkerWriter
 from logctl.admin.compaction.superseded import KeySearch, find_uncompacted
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.cluster_plans import LEASE_ADVICE, cluster_plans
+from logctl.admin.journal.history import DONE, JournalledPlan
+from logctl.admin.journal.journal import entry_time
+from logctl.admin.journal.journals import journal_to_read, journal_to_write
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import with_noun
+from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline

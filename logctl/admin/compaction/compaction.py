@@ -20,7 +20,6 @@ from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Prog
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.compaction.cleaner_settings import (
     LAG_ADVICE,
     TEMPORARY,
@@ -39,9 +38,10 @@ from logctl.admin.compaction.cleaner_settings import (
     triggered,
 )
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.lease_wait import wait_for_leases
 from logctl.admin.listings.units import size_text
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.log_dirs import leader_sizes

@@ -1,1 +1,1 @@
-"""Settings of topics, brokers, groups and client metrics."""
+"""Settings of topics, brokers, groups and client metrics, and the effects of changing them."""

@@ -1,1 +1,1 @@
-"""Clusters by name, client properties, and the session that they make."""
+"""Clusters by name, client properties, SSH logins and tunnels, and the session that they make."""

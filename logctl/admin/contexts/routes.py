@@ -78,7 +78,7 @@ def open_route(context: Context, ask: secret_sources.Ask, timeout_s: float) -> R
         return route._replace(tunnel=ProxyTunnel(url, password))
     if context.ssh:
         from logctl.admin.contexts.inventory import tunnel_hosts
-        from logctl.admin.contexts.ssh.tunnel import shared_tunnel
+        from logctl.admin.contexts.ssh_tunnel import shared_tunnel
 
         return route._replace(tunnel=shared_tunnel(tunnel_hosts(context), ask, timeout_s))
     return route

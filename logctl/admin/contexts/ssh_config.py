@@ -123,7 +123,7 @@ def _resolved(command: tuple[str, ...], destination: SshDestination, stamp: tupl
     from subprocess import DEVNULL, PIPE, run
     from tempfile import TemporaryFile
 
-    from logctl.admin.wording import last_lines
+    from logctl.admin.listings.wording import last_lines
     from logctl.common.system.ssh_support import ssh_environment
 
     words = [*command, "-G", "-T", *destination.options, "--", destination.name]

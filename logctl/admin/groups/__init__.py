@@ -1,1 +1,1 @@
-"""Consumer, share and streams groups: members, offsets and lag."""
+"""Consumer, share and streams groups: members, offsets, resets, and one reading of their positions."""

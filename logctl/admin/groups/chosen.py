@@ -8,7 +8,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
 from logctl.admin.groups.self_assigned import still_committing
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
 

@@ -11,15 +11,15 @@ from logctl.admin.changes.snapshot import State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_figures import AgePrecision, GroupLag, PartitionLag
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
 from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.listings.units import duration_text
-from logctl.admin.topics.unread import UnreadCount
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.unread import UnreadCount
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import now_ms

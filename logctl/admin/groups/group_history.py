@@ -6,10 +6,12 @@ from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.listings.period import Period
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.wording import listed
 from logctl.admin.records.sample import Span, glance
 from logctl.admin.timeline.changes import group_filter, related_changes
 from logctl.admin.timeline.events import GroupEvent
@@ -23,10 +25,8 @@ from logctl.admin.timeline.past_commits import (
     unstarted_partitions,
 )
 from logctl.admin.timeline.past_markers import skip_markers
-from logctl.admin.timeline.period import Period
 from logctl.admin.timeline.points import OffsetHistory, history_of
 from logctl.admin.timeline.words import GapReason
-from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import one_reading
@@ -34,7 +34,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.timeline.group_log import GroupLog
 
 DEFAULT_MAX_BYTES: Final = 12 << 20

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.sharing.topics import LEASE_PREFIX
+from logctl.admin.journal.team_topics import LEASE_PREFIX
 from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
     group_coordinator_faults,

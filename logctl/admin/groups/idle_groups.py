@@ -7,8 +7,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import group_activity
+from logctl.admin.listings.wording import listed
 from logctl.admin.plugins import group_prefixes
-from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import IDLE_STATES
 from logctl.client.admin.groups import GroupOverview
 from logctl.client.deadline import Deadline, now_ms

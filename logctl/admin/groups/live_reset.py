@@ -16,7 +16,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.stored_offsets import positions_of
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
 from logctl.client.admin.offsets import HAS_MEMBERS, remove_members_and_commit

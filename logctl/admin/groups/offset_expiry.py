@@ -16,8 +16,8 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.timeline.end_search import search_times
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.admin.timeline.offsets_scan import OffsetsScan

@@ -16,8 +16,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import matching_hint, or_near, refuse_patterns
 from logctl.client.positions import TopicPartition

@@ -16,8 +16,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.operations import is_live
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import StalePlan
 from logctl.common.system import shell_words

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
-from logctl.admin.groups.lag.measure import AgePrecision, PartitionLag
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_figures import AgePrecision, PartitionLag
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
 from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline

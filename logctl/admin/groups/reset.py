@@ -32,8 +32,8 @@ from logctl.admin.groups.operations import (
     positions,
     state_of_group,
 )
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import pending_offsets
 from logctl.client.deadline import Deadline, now_ms

@@ -12,7 +12,7 @@ import csv
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import VALUES_MAX, too_many_values

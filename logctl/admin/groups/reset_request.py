@@ -24,9 +24,9 @@ from logctl.admin.groups.reset import (
     prepare,
 )
 from logctl.admin.listings.units import time_reading
-from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
+from logctl.admin.partitions.dashed_names import partition_words, refuse_dashed
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.names import refuse_patterns
 from logctl.client.positions import TopicPartition, parse_time_ms
 from logctl.common.durations import iso_span_ms, parse_duration_s

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.lag.commit_pattern import CommitPattern, patience_for, pattern_of, recent_logs
+from logctl.admin.groups.commit_pattern import CommitPattern, patience_for, pattern_of, recent_logs
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
@@ -34,7 +34,7 @@ def still_committing(session: Session, groups: Collection[str]) -> dict[str, Com
 
 
 def _journalled_resets(session: Session) -> Counter[_Reset]:
-    from logctl.admin.changes.team.cluster_plans import cluster_plans
+    from logctl.admin.journal.cluster_plans import cluster_plans
 
     try:
         records = cluster_plans(session.cluster, whole=True)

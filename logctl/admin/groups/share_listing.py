@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column
 from logctl.admin.listings.units import count_text, duration_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag.measure import PartitionLag
+    from logctl.admin.groups.lag_figures import PartitionLag
     from logctl.client.admin.share_windows import GivenUp
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
-from logctl.admin.topics.unread import UnreadCount
+from logctl.admin.partitions.unread import UnreadCount
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag.measure import PartitionLag
+    from logctl.admin.groups.lag_figures import PartitionLag
 
 Spans = Mapping[tuple[str, int], tuple[int, int]]
 """The first offset and the end of a range, by partition."""

@@ -18,7 +18,7 @@ from operator import attrgetter, itemgetter
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, ShareState
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag, ShareState
 from logctl.admin.groups.streams_status import input_topics
 from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS

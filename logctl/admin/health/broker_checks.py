@@ -14,11 +14,11 @@ from logctl.admin.health.findings import (
     first_ten,
     not_made,
 )
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.moves.throttles import Throttles
 from logctl.admin.nodes.cluster_view import ClusterView, unanswered
 from logctl.admin.topics.disk_room import has_ample_room
 from logctl.admin.transactions.blocking import BlockingTransaction
-from logctl.admin.wording import counted, with_noun
 from logctl.client.admin.log_dirs import BrokerLogDir
 
 _USUAL_TRANSACTION_MS: Final = 60_000

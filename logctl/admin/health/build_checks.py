@@ -17,8 +17,8 @@ from logctl.admin.health.findings import (
     finding_of,
 )
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.nodes.cluster_view import ClusterView
-from logctl.admin.wording import with_noun
 from logctl.client.admin.builds import nodes_by_build
 
 _REMEDY = (

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.compaction.cleaner_settings import trigger_support
 from logctl.admin.contexts.context_listing import DutyVerdict, TestedDuty
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.admin.acls import describe_acls
 from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.admin.groups import list_broker_groups, may_describe

@@ -7,9 +7,9 @@ from enum import Enum
 from functools import partial
 from typing import Final, NamedTuple
 
+from logctl.admin.listings.wording import listed
 from logctl.admin.nodes.cluster_view import LONG_TRANSACTION_MS, RIGHTS
 from logctl.admin.topics.disk_room import FULL_SHARE
-from logctl.admin.wording import listed
 from logctl.client.connection.link import NotOffered
 from logctl.common.errors import AccessDenied, LogctlError
 

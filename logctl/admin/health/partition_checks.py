@@ -14,8 +14,8 @@ from logctl.admin.health.findings import (
     finding_of,
     first_ten,
 )
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.nodes.cluster_view import ClusterView, missing
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
 
 _SET_ASIDE: Final = "a log that was damaged, or that the cluster no longer assigns to this broker"

@@ -13,8 +13,8 @@ from logctl.admin.health.findings import (
     finding_of,
     not_made,
 )
+from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.cluster_view import ClusterView, unanswered
-from logctl.admin.wording import counted
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.connection.link import NotOffered
 from logctl.client.routing import NeedsKRaft

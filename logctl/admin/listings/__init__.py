@@ -1,1 +1,1 @@
-"""Items and columns of listings, for every front end."""
+"""Items and columns of listings, units and shared words, for every front end."""

@@ -1,1 +1,1 @@
-"""Moving replicas: plans in waves, gates, throttles and progress. `admin/balance` chooses what moves."""
+"""Moving replicas: plans in waves, gates, throttles and progress. `balance/` chooses what moves."""

@@ -15,6 +15,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves.held import HeldPartition, every_partition, listed
 from logctl.admin.moves.leftovers import (
     CLAIMS,
@@ -27,8 +28,7 @@ from logctl.admin.moves.leftovers import (
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, move_state
 from logctl.admin.moves.wave_run import move_replicas
-from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.wording import counted
+from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
 from logctl.common.errors import UsageError

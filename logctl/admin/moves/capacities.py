@@ -14,7 +14,7 @@ from math import isclose
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import with_noun
+from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.routing import ClusterBroker
 

@@ -6,12 +6,13 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.balance.waves import ReplicaMove, Wave, duration_s
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, note, notes_only
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
+from logctl.admin.listings.wording import counted
+from logctl.admin.moves.balance.waves import ReplicaMove, Wave, duration_s
 from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, brokers_before_after, hidden_notes, is_small_move
 from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr, with_past_rates
 from logctl.admin.moves.gates import blocked_writes
@@ -20,8 +21,7 @@ from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.outlook import fullest_disk, of_disks, of_placement
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, WaveThrottle
 from logctl.admin.moves.reassignments import MOVES, held, targets_in
-from logctl.admin.topics.partitions import parse_place
-from logctl.admin.wording import counted
+from logctl.admin.partitions.partitions import parse_place
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import LogctlError
 

@@ -12,11 +12,11 @@ from __future__ import annotations
 from hashlib import sha256
 from typing import NamedTuple
 
-from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
-from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan
+from logctl.admin.journal.lease_wait import wait_for_leases
 from logctl.admin.moves.journalled import reassignments_of
 from logctl.admin.moves.leftovers import claims_in
 from logctl.admin.moves.schedule import taking_over, with_wave_arguments

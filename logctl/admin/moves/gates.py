@@ -6,18 +6,18 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin.balance.waves import ReplicaMove, Wave, ingress_bytes_per_s, stages
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import GateRefusal
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.listings.units import rate_text, size_text
+from logctl.admin.listings.wording import counted
+from logctl.admin.moves.balance.waves import ReplicaMove, Wave, ingress_bytes_per_s, stages
 from logctl.admin.moves.facts import RESERVE_PERCENT, MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_stopped
 from logctl.admin.moves.leftovers import claims_in, running_elsewhere
 from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.partitions.partitions import place_text
 from logctl.admin.topics.min_isr import UNREADABLE
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition
 
 

@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from logctl.admin.balance.layout import BalanceGoal, Measure, PlacedPartition
-from logctl.admin.balance.planner import BalancedReplicas, balance
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.listings.units import count_text, rate_text, size_text
+from logctl.admin.listings.wording import counted
+from logctl.admin.moves.balance.layout import BalanceGoal, Measure, PlacedPartition
+from logctl.admin.moves.balance.planner import BalancedReplicas, balance
 from logctl.admin.moves.capacities import Capacities, capacities_of
 from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import (
@@ -21,7 +22,6 @@ from logctl.admin.moves.held import (
     refuse_unknown,
 )
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.wording import counted
 from logctl.client.names import check_name, legal
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, is_pattern, matches, refuse_regexes, require_matches

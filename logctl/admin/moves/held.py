@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin import wording
 from logctl.admin.changes.snapshot import Partition, Snapshot
+from logctl.admin.listings import wording
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.topics.partitions import place_text, unknown_partition
-from logctl.admin.wording import counted
+from logctl.admin.partitions.partitions import place_text, unknown_partition
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import refusal

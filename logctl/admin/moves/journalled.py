@@ -6,10 +6,10 @@ import os
 from functools import partial
 from typing import NamedTuple
 
-from logctl.admin.changes.history import INTERRUPTED, RUNNING, UNKNOWN, History, JournalledPlan
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview_tables import PreviewTable
-from logctl.admin.changes.team.cluster_plans import cluster_plans
+from logctl.admin.journal.cluster_plans import cluster_plans
+from logctl.admin.journal.history import INTERRUPTED, RUNNING, UNKNOWN, History, JournalledPlan
 from logctl.admin.moves.grid import GRID_CELLS, GridMove, replica_grid
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in

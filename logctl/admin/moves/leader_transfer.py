@@ -11,8 +11,8 @@ from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.moves.schedule import schedule
-from logctl.admin.topics.elections import Elect, ElectionType
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.partitions.elections import Elect, ElectionType
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import Declined
 

@@ -10,19 +10,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.history import DONE, FAILED, JournalledPlan
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
-from logctl.admin.changes.team.cluster_plans import LEASE_ADVICE, cluster_plans
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.cluster_plans import LEASE_ADVICE, cluster_plans
+from logctl.admin.journal.history import DONE, FAILED, JournalledPlan
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.overlap import broker_rates
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import ThrottleSettings, throttle_settings
-from logctl.admin.topics.partitions import parse_place
+from logctl.admin.partitions.partitions import parse_place
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition

@@ -11,8 +11,6 @@ from collections import Counter
 from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypedDict
 
-from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
-from logctl.admin.balance.planner import balance
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import always
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
@@ -20,6 +18,8 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.moves.balance.layout import BalanceGoal, PlacedPartition
+from logctl.admin.moves.balance.planner import balance
 from logctl.admin.moves.estimate import CopyHistory
 from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
 from logctl.admin.moves.gates import ClosedGate, pass_gates
@@ -29,7 +29,7 @@ from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.owned_throttles import claim_of, throttled
 from logctl.admin.moves.reassignments import TargetReplicas, deleted_partitions
 from logctl.admin.moves.throttles import LOG_DIR_RATE
-from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs, move_replicas
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline

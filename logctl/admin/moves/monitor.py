@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import inf
 from typing import NamedTuple
 
-from logctl.admin.balance.waves import ReplicaMove, busiest_bytes, duration_s
+from logctl.admin.moves.balance.waves import ReplicaMove, busiest_bytes, duration_s
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles

@@ -7,14 +7,14 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves.continuation import ContinuableMoves
 from logctl.admin.moves.held import chosen_partitions, listed
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.schedule import resources_for, schedule
-from logctl.admin.topics.dashed_names import for_partitions
-from logctl.admin.topics.partitions import parse_places, place_text
-from logctl.admin.wording import counted
+from logctl.admin.partitions.dashed_names import for_partitions
+from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.positions import by_topic
 from logctl.common.errors import UsageError
 

@@ -6,16 +6,16 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.balance.waves import ReplicaMove, Wave
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.listings.wording import counted
+from logctl.admin.moves.balance.waves import ReplicaMove, Wave
 from logctl.admin.moves.facts import MoveFacts, facts_of, racks_of, volumes_of
 from logctl.admin.moves.gates import in_fewer_racks, rack_count
 from logctl.admin.moves.held import listed
+from logctl.admin.partitions.partitions import place_text
 from logctl.admin.topics.disk_room import FULL_SHARE
 from logctl.admin.topics.min_isr import UNREADABLE, tolerance_text
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.positions import by_topic
 

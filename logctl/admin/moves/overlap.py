@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from logctl.admin.changes.automatic_rates import is_automatic
 from logctl.admin.changes.config_values import entries_of
-from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import RESTORE_THROTTLES
-from logctl.admin.changes.team.cluster_plans import cluster_plans
+from logctl.admin.journal.cluster_plans import cluster_plans
+from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.throttles import RATES, ThrottleSettings, throttle_settings
 from logctl.client.admin.configs import Entity

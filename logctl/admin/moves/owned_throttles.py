@@ -19,7 +19,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.action import action
 from logctl.admin.changes.automatic_rates import as_automatic, is_automatic
 from logctl.admin.changes.config_values import entries_of
@@ -30,6 +29,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
+from logctl.admin.moves.balance.waves import Wave
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.overlap import rates_in_use

@@ -14,8 +14,8 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves.grid import GridMove, replica_grid
-from logctl.admin.wording import counted
 
 _GRID_ROWS: Final = 20
 

@@ -146,7 +146,7 @@ class RollBack(NamedTuple):
         self.limits.check()
 
     def resolve(self, session: Session) -> Operation:
-        from logctl.admin.changes.team.review import StepOperation, with_claimed_author
+        from logctl.admin.journal.review import StepOperation, with_claimed_author
 
         name, targets, record = find_reassignment(self.source, session.cluster, session.deadline, for_rollback=True)
         if record is not None:

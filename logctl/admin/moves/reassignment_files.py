@@ -10,9 +10,9 @@ import json
 from pathlib import Path
 from typing import Final
 
-from logctl.admin.balance.waves import Wave
+from logctl.admin.moves.balance.waves import Wave
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.topics.partition_files import Entry, read_partition_file
+from logctl.admin.partitions.partition_files import Entry, read_partition_file
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import read_text, reason, source_name
 

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan, ReadyPlan, Step
 from logctl.admin.moves.log_dir_moves import LogDirArguments, move_to_log_dirs
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic

@@ -8,15 +8,16 @@ from itertools import groupby
 from math import isfinite
 from typing import NamedTuple
 
-from logctl.admin.balance.evenness import Racks, TopicGaps, gaps_of
-from logctl.admin.balance.layout import Replicas
-from logctl.admin.balance.planner import BalancedReplicas
-from logctl.admin.balance.quotas import Disks, quotas_of
-from logctl.admin.balance.waves import duration_s
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted
+from logctl.admin.moves.balance.evenness import Racks, TopicGaps, gaps_of
+from logctl.admin.moves.balance.layout import Replicas
+from logctl.admin.moves.balance.planner import BalancedReplicas
+from logctl.admin.moves.balance.quotas import Disks, quotas_of
+from logctl.admin.moves.balance.waves import duration_s
 from logctl.admin.moves.broker_loads import brokers_before_after, hidden_notes
 from logctl.admin.moves.facts import DISKS, facts_of, racks_of
 from logctl.admin.moves.gates import blocked_writes
@@ -27,8 +28,7 @@ from logctl.admin.moves.outlook import of_disks, of_placement
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedTopicShare, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import TopicPartition, by_topic
 
 

@@ -6,12 +6,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
 from typing import Final, NamedTuple
 
-from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.changes.operation import Change, Plan, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.listings.units import rate_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves import gates
 from logctl.admin.moves.auto_throttle import lowest_rate
+from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.gates import ClosedGate
 from logctl.admin.moves.held import HeldPartition, every_partition, listed
@@ -33,8 +34,7 @@ from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplica
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_warnings
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.moves.wave_run import move_replicas
-from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.wording import counted
+from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.connection.link import NotOffered
 from logctl.client.description import VENDOR_HINT
 from logctl.client.positions import by_topic

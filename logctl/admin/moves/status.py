@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from logctl.admin.balance.waves import ReplicaMove, busiest_bytes
 from logctl.admin.moves import move_listing
+from logctl.admin.moves.balance.waves import ReplicaMove, busiest_bytes
 from logctl.admin.moves.journalled import NamedReassignment, targets_of, unfinished_reassignments
 from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
@@ -17,7 +17,7 @@ from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
 from logctl.admin.moves.reassignments import TargetReplicas, partitions_now
 from logctl.admin.moves.replica_paths import replica_paths
 from logctl.admin.moves.throttles import LOG_DIR_RATE, replication_throttles, throttle_settings
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline

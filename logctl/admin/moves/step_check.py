@@ -17,7 +17,7 @@ from logctl.admin.moves.leftovers import CLAIMS
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.owned_throttles import SET_THROTTLES
 from logctl.admin.moves.reassignments import MOVES, targets_in
-from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.positions import by_topic
 
 _STARTING_BROKERS: Final = ("process.", "restart.", "service.", "machine.", "engine.", "program.")

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.balance.waves import Wave
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.client.admin.configs import Entity, describe_each

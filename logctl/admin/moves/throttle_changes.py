@@ -7,9 +7,9 @@ from typing import NamedTuple
 from logctl.admin.changes.automatic_rates import is_automatic
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
-from logctl.admin.changes.team.cluster_plans import cluster_plans
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.leftovers import (
     CLAIMS,

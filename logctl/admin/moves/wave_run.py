@@ -22,17 +22,18 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction
-from logctl.admin.changes.journal import entry_time
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.journal import entry_time
 from logctl.admin.listings.units import rate_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
+from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
@@ -41,9 +42,8 @@ from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle, apply_edits
 from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, partitions_now, targets_in
 from logctl.admin.moves.throttle_changes import was_cleared_since
-from logctl.admin.topics.elections import elect
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.partitions.elections import elect
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, TypedDict
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, moment, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.listing import NODE_COLUMNS
-from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.nodes.nodes import ClusterNode

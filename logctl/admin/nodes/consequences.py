@@ -13,9 +13,9 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, notes_
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe, topics_of
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.nodes.voters import QUORUM, tolerance
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each
 
 _RESTARTS: Final = ("restart.node", "service.restart", "engine.switch", "program.replace")

@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Partition, Snapshot, SnapshotRequest
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
 from logctl.admin.moves.leader_transfer import reordered_and_elected
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
-from logctl.admin.wording import counted
 
 
 class DemoteNode(NamedTuple):

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.wording import with_noun
+from logctl.admin.listings.wording import with_noun
 from logctl.wire.log_ends import LogCondition, lacks_committed, longest
 
 if TYPE_CHECKING:

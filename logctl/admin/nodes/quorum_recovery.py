@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.local.local_nodes import data_flag

@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.cluster_lock import only_restart_on
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, RunningAction
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.cluster_lock import only_restart_on
+from logctl.admin.journal.journal import Journal
 from logctl.admin.nodes.local_node import local_nodes_of
 from logctl.admin.nodes.rolling import (
     NodeService,

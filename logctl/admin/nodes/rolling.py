@@ -23,9 +23,9 @@ from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.hidden_topics import HiddenTopics, hidden_text, read_hidden_topics
 from logctl.admin.changes.snapshot import Topic, topic_from
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.nodes.cluster_view import look
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
-from logctl.admin.wording import counted, with_noun
 from logctl.client.admin.cluster import broker_metadata, probe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connection.link import Address, Link, NotOffered

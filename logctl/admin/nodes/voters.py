@@ -26,7 +26,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.admin.quorum import Quorum, QuorumReplica, add_raft_voter, describe_quorum, remove_raft_voter
 from logctl.client.capabilities import need
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from logctl.admin.changes.history import JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.team.review import OnlyListed
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import JournalledPlan, read_history
+from logctl.admin.journal.journal import Journal
+from logctl.admin.journal.review import OnlyListed
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of
 from logctl.admin.runner import ChangeRun, Origin, resumed_run
 from logctl.common.errors import UsageError

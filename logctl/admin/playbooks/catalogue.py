@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.admin.expressions.fields import root
+from logctl.admin.listings.wording import first_paragraph
 from logctl.admin.playbooks.listings import ListedPlaybook
 from logctl.admin.playbooks.places import ENDINGS, PlaybookFile, files
-from logctl.admin.wording import first_paragraph
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import read_text
 

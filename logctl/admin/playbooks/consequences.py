@@ -13,9 +13,9 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, note, unknown
 from logctl.admin.changes.operation import Change, Plan, Step, overlaid
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.admin.consequences.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
-from logctl.admin.consequences.estimates import consequences_of
 from logctl.admin.contexts.session import Session
+from logctl.admin.effects.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
+from logctl.admin.effects.estimates import consequences_of
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.playbooks.projection import can_affect
 from logctl.admin.users.consequences import of_users

@@ -8,9 +8,9 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
-from logctl.admin.sharing.lease import leased
-from logctl.admin.sharing.mark import is_shared
-from logctl.admin.sharing.topics import LEASE_S
+from logctl.admin.journal.lease import leased
+from logctl.admin.journal.sharing_mark import is_shared
+from logctl.admin.journal.team_topics import LEASE_S
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.common.errors import Declined, LogctlError
 from logctl.wire import errors

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from logctl.admin.changes.history import RUNNING, UNDONE
-from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.parameters import SECRET, PlaybookParameter
+from logctl.admin.journal.history import RUNNING, UNDONE
+from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.playbooks.consequences import with_consequences
 from logctl.admin.playbooks.model import Playbook, has_undo_steps, only_reads, values_of
 from logctl.admin.playbooks.planning import PlaybookPlan, PlaybookPlanner, refuse_other_context

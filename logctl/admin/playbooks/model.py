@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.admin.expressions.expressions import Expression, Template
 from logctl.admin.expressions.parameters import PlaybookParameter, parameter_values
+from logctl.admin.listings.wording import first_paragraph
 from logctl.admin.plugins import plugins
-from logctl.admin.wording import first_paragraph
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:

@@ -12,10 +12,10 @@ from logctl.admin.changes.operation import Plan, overlaid
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, SnapshotRequest, State, Topic, observe
 from logctl.admin.changes.topic_transition import TopicState
 from logctl.admin.configs.inheritance import inherited
-from logctl.admin.consequences.assessment import assess_from
-from logctl.admin.consequences.forecast import TopicForecast
-from logctl.admin.consequences.topic_reader import TopicReader
 from logctl.admin.contexts.session import Session
+from logctl.admin.effects.assessment import assess_from
+from logctl.admin.effects.forecast import TopicForecast
+from logctl.admin.effects.topic_reader import TopicReader
 from logctl.client.admin.configs import Config, Entity, Layer
 from logctl.wire.primitives import ZERO_UUID
 

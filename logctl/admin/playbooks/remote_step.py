@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.expressions.secret_values import mask, mask_lines, secrets_in
+from logctl.admin.listings.wording import last_lines
 from logctl.admin.playbooks.model import RemoteStep
 from logctl.admin.playbooks.remote_nodes import HostAnswer, NodeAccess, RemoteWork
 from logctl.admin.remote.events import RemoteOutput
-from logctl.admin.wording import last_lines
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import Secret
 

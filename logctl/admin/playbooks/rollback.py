@@ -8,14 +8,14 @@ from copy import copy
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.events import GateRefusal
-from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
 from logctl.admin.changes.operation import overlaid
-from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.changes.team.playbook_entries import published_key
-from logctl.admin.changes.team.review import refusing_nonsense
-from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import DONE, UNDONE, History, JournalledPlan, read_history
+from logctl.admin.journal.playbook_entries import published_key
+from logctl.admin.journal.recorded_clusters import refuse_other_cluster
+from logctl.admin.journal.review import refusing_nonsense
+from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.playbooks.model import (
     OWN_UNDO,
     UNCHANGED,

@@ -22,23 +22,24 @@ from contextlib import contextmanager, nullcontext
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.aims import check_aims
-from logctl.admin.changes.cluster_lock import only_run_on
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import GateRefusal, Remains, StepStarted
 from logctl.admin.changes.guard import name_of
-from logctl.admin.changes.history import DONE, read_history
-from logctl.admin.changes.journal import Journal, owner_name
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview import warning_sentences
 from logctl.admin.changes.registry import written_operation
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.team.journals import journal_to_write
-from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown, shown_lines
 from logctl.admin.expressions.shapes import shape_of_entries
+from logctl.admin.journal.cluster_lock import only_run_on
+from logctl.admin.journal.history import DONE, read_history
+from logctl.admin.journal.journal import Journal, owner_name
+from logctl.admin.journal.journals import journal_to_write
+from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.listings.setting_values import with_units
+from logctl.admin.listings.wording import counted
 from logctl.admin.playbooks.begun_plans import last_plan, taken_up
 from logctl.admin.playbooks.confirmed_work import ConfirmedWork, refuse_unshown
 from logctl.admin.playbooks.events import (
@@ -92,7 +93,6 @@ from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.playbooks.waits import pass_gate, pause, wait_for_condition, with_time
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change
-from logctl.admin.wording import counted
 from logctl.common.errors import (
     Cancelled,
     Declined,

@@ -9,7 +9,7 @@ The journal of changes holds their entries too, under ids of the same kind:
     playbook-ended      how the run, or the rollback, ended
 
 A step is named by its place: '2', and in a loop '3.broker=2.1'. Changes write their own plans, which name run and step
-in `part_of`. On a shared cluster, other machines get a part of each entry (`changes/team/playbook_entries.py`), and
+in `part_of`. On a shared cluster, other machines get a part of each entry (`journal/playbook_entries.py`), and
 check that part before they continue the run (`takeover.py`).
 """
 
@@ -19,10 +19,10 @@ from collections.abc import Mapping
 from copy import copy
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.history import DONE, INTERRUPTED, OF_PLAYBOOKS, RUNNING, UNDONE, History, JournalledPlan
-from logctl.admin.changes.journal import Journal, entry_time, written_by
-from logctl.admin.changes.team.journals import journal_to_read
-from logctl.admin.changes.team.playbook_entries import parameters_digest, published_key, text_digest
+from logctl.admin.journal.history import DONE, INTERRUPTED, OF_PLAYBOOKS, RUNNING, UNDONE, History, JournalledPlan
+from logctl.admin.journal.journal import Journal, entry_time, written_by
+from logctl.admin.journal.journals import journal_to_read
+from logctl.admin.journal.playbook_entries import parameters_digest, published_key, text_digest
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, StalePlan, UsageError
 from logctl.security.secrets import concealed

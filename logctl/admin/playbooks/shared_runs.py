@@ -10,21 +10,21 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from logctl.admin.changes.history import INTERRUPTED, RUNNING, read_history
 from logctl.admin.changes.plan_files import secrets_missing
-from logctl.admin.changes.team.journals import journal_to_read
-from logctl.admin.changes.team.lease_wait import wait_for_leases
-from logctl.admin.changes.team.playbook_entries import parameters_digest, text_digest
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.expressions.parameters import SECRET, converted
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
+from logctl.admin.journal.history import INTERRUPTED, RUNNING, read_history
+from logctl.admin.journal.journals import journal_to_read
+from logctl.admin.journal.lease_wait import wait_for_leases
+from logctl.admin.journal.playbook_entries import parameters_digest, text_digest
+from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
 from logctl.admin.playbooks.model import Playbook
 from logctl.admin.playbooks.reach import leaves_cluster
 from logctl.admin.playbooks.runs import FAILED, PlaybookRecord, read_runs
-from logctl.admin.sharing.mark import is_shared
 from logctl.common.errors import UsageError
 from logctl.common.system import shell_words
 

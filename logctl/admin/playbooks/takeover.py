@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, NoReturn
 
-from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.team.playbook_entries import parameters_digest, published_item, published_key
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import names_in, shown
+from logctl.admin.journal.history import DONE, read_history
+from logctl.admin.journal.playbook_entries import parameters_digest, published_item, published_key
 from logctl.admin.playbooks.model import (
     ApprovalStep,
     CheckStep,

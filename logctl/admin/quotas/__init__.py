@@ -1,1 +1,1 @@
-"""Quotas of users, clients and addresses."""
+"""Quotas of users, client ids and addresses, and the clients that are connected."""

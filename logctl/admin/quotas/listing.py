@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import with_letters
+from logctl.admin.listings.wording import with_letters
 
 if TYPE_CHECKING:
     from logctl.admin.quotas.explanations import ExplainedQuota

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from logctl.admin.name_mismatch import NameMismatch, subject_mismatch
+from logctl.admin.acls.name_mismatch import NameMismatch, subject_mismatch
 from logctl.security.distinguished_name import brokers_spelling
 from logctl.security.quotas import IP, USER, user_of
 

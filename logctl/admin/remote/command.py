@@ -22,7 +22,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.contexts.ssh.connection import SshConnection, loaded_paramiko
+from logctl.admin.contexts.ssh_connection import SshConnection, loaded_paramiko
 from logctl.admin.remote.events import StreamName
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, Cancelled, DeadlineExceeded, UsageError

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Literal, NamedTuple
 
-from logctl.admin.contexts.ssh.known_hosts import HostKey
-from logctl.admin.wording import last_lines
+from logctl.admin.contexts.known_hosts import HostKey
+from logctl.admin.listings.wording import last_lines
 from logctl.common.errors import LogctlError
 
 StreamName = Literal["stdout", "stderr"]

@@ -12,11 +12,11 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.moves.held import held_by
+from logctl.admin.partitions.partitions import place_text
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.survey import MachineSurvey
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted, listed
 
 _NAMED_PARTITIONS: Final = 50
 

@@ -29,8 +29,8 @@ from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
 from logctl.admin.contexts.inventory import RemoteHost, jump_hosts, select
-from logctl.admin.contexts.ssh.connection import AskSecret, SshConnection
-from logctl.admin.contexts.ssh.known_hosts import HostKey, KnownHosts
+from logctl.admin.contexts.known_hosts import HostKey, KnownHosts
+from logctl.admin.contexts.ssh_connection import AskSecret, SshConnection
 from logctl.admin.remote.command import CommandIo, RemoteCommand, carry_out_command, joined
 from logctl.admin.remote.events import (
     RemoteDone,

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from logctl.admin.groups.groups import GroupSelection, served_groups
+from logctl.admin.listings.wording import listed
 from logctl.admin.remote.executable import ExecutableBuild
-from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import IDLE_STATES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

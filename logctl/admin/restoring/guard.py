@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
+from logctl.admin.listings.wording import listed
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
@@ -33,7 +34,6 @@ from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.restoring.transaction import RestoreTransaction, may_use_transactions
 from logctl.admin.restoring.writer import PartitionAppender
-from logctl.admin.wording import listed
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.cluster import cluster_operations
 from logctl.client.connection.link import NotOffered

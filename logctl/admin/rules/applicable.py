@@ -8,7 +8,7 @@ from pathlib import Path
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import address_in, of_context
-from logctl.admin.sharing.topics import RULES_TOPIC, TEAM_TOPICS, discover_in, team_topics
+from logctl.admin.journal.team_topics import RULES_TOPIC, TEAM_TOPICS, discover_in, team_topics
 from logctl.client.connection.client import parse_addresses
 from logctl.client.connection.link import Address
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError

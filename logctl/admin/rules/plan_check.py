@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.changes.guard import RulesCheck, broken_rules_text
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.team_topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
 from logctl.admin.rules.applicable import drop_rules_copy, has_rules_copy, has_rules_topic, ruling_contexts
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, team_topics
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:

@@ -6,10 +6,10 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.documents import documents_in
+from logctl.admin.journal.tables import table_of
+from logctl.admin.journal.team_topics import RULES, RULES_TOPIC
 from logctl.admin.rules.applicable import rules_copy
 from logctl.admin.rules.rules_file import ProtectedResources, SiteRules, rules_in
-from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import RULES, RULES_TOPIC
 from logctl.client.routing import Cluster
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError

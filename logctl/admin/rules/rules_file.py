@@ -9,10 +9,10 @@ from logctl.admin.changes.documents import Value, read_documents
 from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.topic_transition import OTHER_TOPICS
 from logctl.admin.expressions.expressions import CelNotInstalled, Expression
+from logctl.admin.journal.team_topics import TEAM_TOPICS
+from logctl.admin.listings.wording import listed
 from logctl.admin.plugins import plugins
 from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
-from logctl.admin.sharing.topics import TEAM_TOPICS
-from logctl.admin.wording import listed
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.patterns import checked_patterns, matches, matches_either_reading
 

@@ -19,11 +19,11 @@ from logctl.admin.changes.preview import INDENT, PreviewLine, diff_line
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.tables import table_of
+from logctl.admin.journal.team_topics import RULES, RULES_TOPIC, TEAM_TOPICS, discover_in
 from logctl.admin.rules.applicable import drop_rules_copy
 from logctl.admin.rules.published import DOCUMENT, SOURCE, keep_copy, parsed_rules, published_text
 from logctl.admin.rules.rules_file import SiteRules
-from logctl.admin.sharing.tables import table_of
-from logctl.admin.sharing.topics import RULES, RULES_TOPIC, TEAM_TOPICS, discover_in
 from logctl.client.admin.topics import CATCH_UP_S, TopicCreation, create_topics, delete_topics
 from logctl.client.deadline import wait_until
 from logctl.client.description import description_of

@@ -12,20 +12,20 @@ from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, obse
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.team_topics import TEAM_TOPICS
+from logctl.admin.listings.wording import listed
 from logctl.admin.plugins import StateSection, declaration
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.sharing.topics import TEAM_TOPICS
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
+from logctl.admin.team.stopped_work import changed_by_open_runs
+from logctl.admin.team.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.topics.service_topics import service_topics
-from logctl.admin.unfinished.stopped_work import changed_by_open_runs
-from logctl.admin.unfinished.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.users import users
-from logctl.admin.wording import listed
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
 from logctl.client.admin.users import list_users

@@ -36,6 +36,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls.rules import Rule, pattern_meant, word_from
 from logctl.admin.changes.documents import Value, files_of, read_documents
+from logctl.admin.listings.wording import listed
 from logctl.admin.plugins import declaration, plugins
 from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.state.acl_presets import preset_rules
@@ -45,7 +46,6 @@ from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.users import users
-from logctl.admin.wording import listed
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError
 from logctl.common.files.text import encoding_of

@@ -10,8 +10,8 @@ from difflib import get_close_matches
 from typing import Final
 
 from logctl.admin.changes.documents import Value
+from logctl.admin.listings.wording import listed
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
-from logctl.admin.wording import listed
 
 STRIMZI: Final = "strimzi"
 TOPICCTL: Final = "topicctl"

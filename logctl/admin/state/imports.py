@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
@@ -15,9 +16,8 @@ from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import empty_kind_plan
 from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_throttles
-from logctl.admin.streams.applications import application_topics
+from logctl.admin.team.temporary_settings import read_temporary_settings
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
-from logctl.admin.unfinished.temporary_settings import read_temporary_settings
 from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered

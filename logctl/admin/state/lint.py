@@ -7,10 +7,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Final
 
+from logctl.admin.acls.name_mismatch import NameMismatch
 from logctl.admin.acls.rules import Rule
 from logctl.admin.acls.unmatchable import acl_mismatches
 from logctl.admin.changes.documents import Value
-from logctl.admin.name_mismatch import NameMismatch
+from logctl.admin.listings.wording import listed
 from logctl.admin.quotas.unmatchable import quota_mismatches
 from logctl.admin.rules.conditions import TopicCondition, TopicValues
 from logctl.admin.rules.rules_file import SiteRules, read_rules
@@ -18,7 +19,6 @@ from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import KINDS, Declared, DeclaredQuota, Item, load_state, noun_of, thing_of
 from logctl.admin.state.lint_listing import LintFinding, LintKind
 from logctl.admin.state.scope_patterns import scope_findings
-from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import UsageError
 from logctl.local.topic_settings import check_topic_setting

@@ -8,7 +8,7 @@ from typing import Annotated, Final, Literal, TypedDict
 
 from logctl.admin.listings.columns import plain
 from logctl.admin.listings.listing import Listing, View
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 LintKind = Literal["error", "broken-rule", "warning", "undecided"]
 

@@ -26,16 +26,16 @@ from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
+from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
-from logctl.admin.unfinished.temporary_settings import TemporarySettings
 from logctl.admin.users import users
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import OperationFailed
 

@@ -8,8 +8,10 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
-from logctl.admin.changes.team.lease_wait import wait_for_leases
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.lease_wait import wait_for_leases
+from logctl.admin.journal.sharing_mark import is_shared
+from logctl.admin.listings.wording import listed
 from logctl.admin.moves.facts import facts_of
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of, unfinished_reassignments
@@ -17,11 +19,9 @@ from logctl.admin.moves.leftovers import open_claims, restoration, running_elsew
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.throttles import throttle_settings
-from logctl.admin.sharing.mark import is_shared
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.topics.min_isr import planned_min_isr
-from logctl.admin.wording import listed
 from logctl.client.connection.link import NotOffered
 from logctl.common.errors import LogctlError
 

@@ -11,15 +11,15 @@ from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_undeclared
 from logctl.admin.state.replication import has_other_factor
+from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.admin.topics.growth import AddPartitions
-from logctl.admin.unfinished.temporary_settings import TemporarySettings
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity
 from logctl.client.names import TEAM_TOPICS, near_names
 

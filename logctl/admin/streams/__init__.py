@@ -1,1 +1,1 @@
-"""Kafka Streams applications: their instances, their topics, and their reset."""
+"""Kafka Streams applications: their figures, their listing and their reset."""

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_reading import lag_of_groups
+from logctl.admin.groups.streams_applications import StreamsApplication, find_applications, hidden_topics, role_in
+from logctl.admin.groups.streams_instances import StreamsInstance, instances_of
 from logctl.admin.groups.whole_topics import with_unread_counted, with_whole_topics
-from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics, role_in
-from logctl.admin.streams.instances import StreamsInstance, instances_of
 from logctl.admin.streams.listing import ApplicationInstance, ApplicationTopic, DescribedApplication
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection

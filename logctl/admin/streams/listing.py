@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, TypedDict
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 
 class ApplicationThread(TypedDict):

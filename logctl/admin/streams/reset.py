@@ -22,11 +22,11 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.operations import group_resource, is_live, moves_text, moving, positions, state_of_group
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo, prepare, with_removal
 from logctl.admin.groups.reset_request import read_offsets_file
+from logctl.admin.groups.streams_applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.groups.streams_status import topology_change_advice
 from logctl.admin.listings.units import time_reading
-from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
+from logctl.admin.listings.wording import listed
 from logctl.admin.topics.changes import DeleteTopics
-from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import STREAMS
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition

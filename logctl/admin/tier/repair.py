@@ -17,11 +17,11 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify import TierVerifier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
 from logctl.admin.topics.tier_status import described_tiers
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.storage import repair_segment
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster

@@ -10,6 +10,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotR
 from logctl.admin.configs.closing_marker import marked
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.restoring.guard import Protection, choose_protection
 from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.target import (
@@ -27,7 +28,6 @@ from logctl.admin.tier.restore_target import RestoreCheckpoint
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import replaced_text, segment_name
 from logctl.admin.topics.changes import CreateTopic
-from logctl.admin.wording import counted, listed
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
 from logctl.common.errors import OperationFailed, UsageError

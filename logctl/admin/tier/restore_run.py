@@ -11,6 +11,7 @@ from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Prog
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Topic
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import KEPT_SETTINGS
@@ -27,7 +28,6 @@ from logctl.admin.tier.restore_batches import SKIP_HINT, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition
 from logctl.admin.tier.store_access import open_named_store
-from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster

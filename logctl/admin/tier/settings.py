@@ -16,11 +16,11 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
-from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.configs.changes import ConfigArguments, change_settings
 from logctl.admin.configs.effects import setting_effects
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.tier.listing import limits_text
 from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs

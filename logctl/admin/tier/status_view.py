@@ -8,6 +8,7 @@ from typing import Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import iso_time
+from logctl.admin.listings.wording import counted
 from logctl.admin.tier.listing import (
     PARTITION_COLUMNS,
     TIERS,
@@ -18,7 +19,6 @@ from logctl.admin.tier.listing import (
 )
 from logctl.admin.topics.tier_status import TierProblem, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
-from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed
 
 _WARNINGS_SHOWN: Final = 10

@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from struct import Struct
 from typing import Final, NamedTuple, TypeVar
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.tier import objects
 from logctl.tier.objects import IndexKind, Manifest
 from logctl.tier.segment import Epochs, RemoteSegment

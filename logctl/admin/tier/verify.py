@@ -28,13 +28,13 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.tier import store_contents as contents
 from logctl.admin.tier.histories import contradicts_leader, histories, histories_text
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify_listing import VERIFIED_TIERS, TierFinding, TierFindingKind, VerifiedTier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
 from logctl.admin.topics.tier_metadata import MetadataFollower
-from logctl.admin.wording import counted, listed
 from logctl.client.names import unknown_topics
 from logctl.client.positions import list_offsets
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed

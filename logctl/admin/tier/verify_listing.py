@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, Literal, TypedDict
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 TierFindingKind = Literal["missing", "damaged", "uncovered", "orphaned", "conflicting"]
 

@@ -13,7 +13,7 @@ from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.common.patterns import matches
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.timeline.group_log import GroupLog
 
 _ONE_CLIENT: Final = re.compile(r"client-id=([\w.-]+)$")

@@ -17,8 +17,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, Literal, NamedTuple
 
+from logctl.admin.listings.period import round_step_ms
 from logctl.admin.timeline.dots import DOT_COLUMNS, DOT_ROWS, dot_cells
-from logctl.admin.timeline.period import round_step_ms
 
 Role = Literal["text", "title", "axis", "gap", "mark", "cursor", "lag", "writes", "reads"]
 Row = list[tuple[str, Role]]

@@ -9,10 +9,10 @@ from statistics import median_low
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.timeline.group_log import GroupLog, covers
 from logctl.admin.timeline.timeline import UNKNOWN, Timeline
 from logctl.admin.timeline.words import EventKind
-from logctl.admin.wording import counted, listed
 from logctl.client.positions import TopicPartition
 
 _MIN_STOP_MS: Final = 10_000

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
+from logctl.admin.listings.period import Period
+from logctl.admin.listings.wording import listed
 from logctl.admin.timeline.end_search import search_times
 from logctl.admin.timeline.past_commits import Offsets
 from logctl.admin.timeline.past_ends import SearchedPartition, probe_pauses
-from logctl.admin.timeline.period import Period
 from logctl.admin.timeline.points import OffsetHistory, history_of, known
 from logctl.admin.timeline.timeline import UNKNOWN
 from logctl.admin.timeline.words import EXPLANATIONS
-from logctl.admin.wording import listed
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.names import check_name, unknown_topics

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.listings.units import duration_text, iso_time
+from logctl.admin.listings.wording import counted
 from logctl.admin.timeline.chart import Line, Row, TimeChart
 from logctl.admin.timeline.listing import lag_text
 from logctl.admin.timeline.points import OffsetHistory
 from logctl.admin.timeline.words import EXPLANATIONS, EventKind
-from logctl.admin.wording import counted
 
 MARKS: Final[dict[EventKind, str]] = {"rebalanced": "B", "resumed": "R", "stalled": "S", "rewound": "W", "changed": "C"}
 """In one column, a later kind hides an earlier kind."""

@@ -6,11 +6,11 @@ from functools import partial
 
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import iso_time
+from logctl.admin.listings.wording import listed
 from logctl.admin.timeline.listing import GROUP_HISTORY, TOPIC_HISTORY, GroupPoint, HistoryEvent, HistoryGap, TopicPoint
 from logctl.admin.timeline.picture import picture, remarks
 from logctl.admin.timeline.points import Gap, OffsetHistory, Point
 from logctl.admin.timeline.words import EXPLANATIONS
-from logctl.admin.wording import listed
 
 
 def history_view(history: OffsetHistory, cluster_id: str | None, group: str | None = None) -> View:

@@ -1,1 +1,1 @@
-"""Topics, partitions and their replicas."""
+"""Topics: their listings, sizes and use, and creating, growing, trimming and deleting them."""

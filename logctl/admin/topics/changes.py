@@ -16,9 +16,9 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, T
 from logctl.admin.configs.effects import local_size_warnings
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.contexts.session import Session
-from logctl.admin.sharing.topics import TEAM_TOPICS
+from logctl.admin.journal.team_topics import TEAM_TOPICS
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.topics import TopicSelection
-from logctl.admin.wording import counted
 from logctl.client.admin.topics import (
     PENDING_HINT,
     ExistsAfterRepeat,

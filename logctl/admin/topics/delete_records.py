@@ -25,9 +25,10 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_reading
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.partition_files import read_partition_file, whole_number
+from logctl.admin.partitions.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.changes import planned_topic_id
-from logctl.admin.topics.partition_files import read_partition_file, whole_number
-from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.topics.trim_policy import (
     CompactedTopic,
@@ -38,7 +39,6 @@ from logctl.admin.topics.trim_policy import (
     restore_policy,
     restoring_step,
 )
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
 from logctl.client.capabilities import need

@@ -11,8 +11,8 @@ from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.changes import TopicArguments
-from logctl.admin.wording import counted
 from logctl.client.admin.topics import (
     create_partitions,
 )
@@ -161,7 +161,7 @@ def _add_missing(session: Session, arguments: AddPartitionsArguments, dry: bool)
 
 
 def _grow_with_groups(session: Session, arguments: AddPartitionsArguments) -> RunningAction:
-    from logctl.admin.growth.group_starts import GroupStarter, TopicGrowth
+    from logctl.admin.topics.group_starts import GroupStarter, TopicGrowth
 
     growth = TopicGrowth(arguments["name"], range(arguments["first"], arguments["total"]), arguments["start_groups"])
     starter = GroupStarter(session, growth)

@@ -204,7 +204,7 @@ def _listed(topic: Topic) -> ListedTopic:
 
 def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
     """Return the topic with only the partitions that have one of these faults, or whole if `faults` is empty."""
-    from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition
+    from logctl.admin.partitions.partitions import FILTERS, STILL, ObservedPartition
 
     if not faults:
         return topic
@@ -218,7 +218,7 @@ def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
 
 
 def described(topic: Topic, whole: Topic, selected: FoundTopics) -> DescribedTopic:
-    from logctl.admin.topics.partitions import STILL
+    from logctl.admin.partitions.partitions import STILL
 
     moving = selected.moving
     rows = [

@@ -13,15 +13,15 @@ from logctl.admin.changes.matched_topics import MatchedTopics, match_topics
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.dashed_names import Build, for_partitions
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
+from logctl.admin.partitions.dashed_names import Build, for_partitions
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.names import is_internal, refuse_patterns
 from logctl.common.errors import UsageError
 from logctl.tier.names import TOPIC_SWITCH
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
 
 
 class TopicFilter(NamedTuple):

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from logctl.admin.changes.operation import Change
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -10,7 +10,7 @@ from logctl.admin.listings.columns import LEADER, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.topics.partitions import ObservedPartition
+    from logctl.admin.partitions.partitions import ObservedPartition
     from logctl.admin.topics.topics import FoundTopics
 
 
@@ -60,7 +60,7 @@ def _moving(entry: Mapping[str, Any]) -> str | None:
 
 
 def items_of(selected: FoundTopics) -> Iterator[ListedPartition]:
-    from logctl.admin.topics.partitions import STILL, ObservedPartition
+    from logctl.admin.partitions.partitions import STILL, ObservedPartition
 
     moving = selected.moving or {}
     for topic in selected.topics:
@@ -75,7 +75,7 @@ def items_of(selected: FoundTopics) -> Iterator[ListedPartition]:
 
 
 def _item(topic: str, seen: ObservedPartition, has_moves: bool) -> ListedPartition:
-    from logctl.admin.topics.partitions import faults, place_text
+    from logctl.admin.partitions.partitions import faults, place_text
 
     partition = seen.partition
     return {

@@ -11,7 +11,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.changes.state_check import is_replaced
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 _WATCH_S: Final = 3.0
 _POLL_S: Final = 0.25

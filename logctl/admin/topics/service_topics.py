@@ -10,8 +10,8 @@ import re
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from logctl.admin.journal.team_topics import JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC
 from logctl.admin.plugins import StateTopic, plugins
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, RULES_TOPIC, STATE_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.service_records import customary_format

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.consuming.batch_reader import Batches, BatchReader
 from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.consuming.span_reader import PartitionUnreadable

@@ -25,7 +25,7 @@ from logctl.common.errors import DeadlineExceeded, StalePlan
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
 
 _POLICY: Final = "cleanup.policy"
 _TEMPORARY: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
@@ -151,7 +151,7 @@ def _unrestored(session: Session, topic: str, present: OwnSettings) -> OwnSettin
     """Return the topic's own settings, if its last trim in the journal has left temporary values behind."""
     if not present.items() & _TEMPORARY.items():
         return None
-    from logctl.admin.changes.team.cluster_plans import cluster_plans
+    from logctl.admin.journal.cluster_plans import cluster_plans
 
     topic_id = _topic_id(session, topic)
     trim = open_trims(cluster_plans(session.cluster)).get((topic, topic_id))

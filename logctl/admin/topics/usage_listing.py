@@ -8,8 +8,8 @@ from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column
 from logctl.admin.listings.units import count_text, duration_text, size_text
-from logctl.admin.topics.unread import UnreadCount
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.unread import UnreadCount
 
 _READERS_SHOWN: Final = 20
 

@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.transactions.producers import holds, still_open, transactions_of
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import Wanted, edges
 from logctl.client.admin.transactions import ProducerState, TransactionDescription, ids_may_be_hidden, producers_of

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from logctl.admin.changes.consequence import Consequence, note, notes_only
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.transactions import describe_transactions
 from logctl.client.positions import ranges
 

@@ -12,8 +12,8 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, unknow
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.quotas.quotas import Quota, list_quotas, subject_arguments, subject_from
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.tokens import list_tokens
 from logctl.client.connection.link import NotOffered
 from logctl.common.errors import LogctlError

@@ -16,7 +16,7 @@ from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
     from logctl.client.admin.group_kinds import Assignment, Group
 
 PURPOSE = "This tool helps to list, describe, delete and manage the offsets of consumer groups."
@@ -175,8 +175,8 @@ def known_names(text: str | None, names: Sequence[str], what: str) -> set[str]:
 
 def _describe(session: Session, given: GivenOptions) -> None:
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag.measure import AgePrecision
-    from logctl.admin.groups.lag.reading import lag_of_groups
+    from logctl.admin.groups.lag_figures import AgePrecision
+    from logctl.admin.groups.lag_reading import lag_of_groups
 
     names = group_changes.chosen_groups(session, given)
     if not names:

@@ -32,7 +32,7 @@ _REFUSED: Final = "org.apache.kafka.tools.AdminCommandFailedException"
 def run(given: GivenOptions) -> int:
     kind = _check(given)
     with connected(given, "electLeaders") as session:
-        from logctl.admin.topics.elections import Elect, ElectionType
+        from logctl.admin.partitions.elections import Elect, ElectionType
 
         places = _places(given)
         if "topic" in given:
@@ -80,7 +80,7 @@ def _places(given: GivenOptions) -> Mapping[str, tuple[int, ...] | None] | None:
         return None
     if "topic" in given:
         return {given.text("topic") or "": (given.number("partition") or 0,)}
-    from logctl.admin.topics.elections import read_places
+    from logctl.admin.partitions.elections import read_places
     from logctl.common.files.text import read_text
 
     path = given.text("path-to-json-file") or ""

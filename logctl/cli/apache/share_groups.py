@@ -16,7 +16,7 @@ from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.groups.lag.measure import GroupLag
+    from logctl.admin.groups.lag_figures import GroupLag
     from logctl.client.admin.group_kinds import Group
 
 PURPOSE = "This tool helps to list, describe, delete and manage the offsets of share groups."
@@ -110,8 +110,8 @@ def _list(given: GivenOptions, states: dict[str, str]) -> None:
 
 def _describe(session: Session, given: GivenOptions, names: list[str], states: dict[str, str]) -> None:
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag.measure import AgePrecision
-    from logctl.admin.groups.lag.reading import lag_of_groups
+    from logctl.admin.groups.lag_figures import AgePrecision
+    from logctl.admin.groups.lag_reading import lag_of_groups
 
     for name in names:
         if name not in states:

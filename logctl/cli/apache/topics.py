@@ -286,7 +286,7 @@ def _topic_line(topic: Topic, found: FoundTopics) -> str:
 
 
 def _is_meant(topic: Topic, partition: Partition, found: FoundTopics, filters: list[str]) -> bool:
-    from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition
+    from logctl.admin.partitions.partitions import FILTERS, STILL, ObservedPartition
 
     move = (found.moving or {}).get((topic.name, partition.number), STILL)
     seen = ObservedPartition(partition, move, found.min_isr.get(topic.name), found.live)
@@ -319,7 +319,7 @@ _RUN: Final = {"create": _create, "list": _list, "alter": _alter, "describe": _d
 
 def _first_replica_count(topic: Topic, described: FoundTopics) -> int:
     """Return what kafka-topics prints as the replication factor: the replicas of partition 0 before its move."""
-    from logctl.admin.topics.partitions import STILL, settled_replicas
+    from logctl.admin.partitions.partitions import STILL, settled_replicas
 
     move = (described.moving or {}).get((topic.name, 0), STILL)
     return len(settled_replicas(topic.partitions[0], move)) if topic.partitions else 0

@@ -118,8 +118,8 @@ def unmute_command(
     Example:
       logctl cluster unmute 'group nightly'
     """
-    from logctl.admin.changes.team.declarations import identified_cluster
     from logctl.admin.health.causes.mutes import mutes_at
+    from logctl.admin.journal.declarations import identified_cluster
 
     if everything == bool(cause):
         raise UsageError("give either a cause or --all", "`logctl cluster mutes` lists the muted causes")
@@ -139,8 +139,8 @@ def mutes_command(session: Session) -> View:
     Example:
       logctl cluster mutes
     """
-    from logctl.admin.changes.team.declarations import identified_cluster
     from logctl.admin.health.causes.mutes import mutes_at
+    from logctl.admin.journal.declarations import identified_cluster
 
     mutes = mutes_at(now_ms()).stored(identified_cluster(session))
     return MUTES.view([mute.item() for mute in mutes], cluster_id=session.cluster.cluster_id)

@@ -325,8 +325,8 @@ def _nodes_here() -> list[str]:
 
 
 def _plans() -> list[str]:
-    from logctl.admin.changes.history import read_history
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.journal.history import read_history
+    from logctl.admin.journal.journal import Journal
 
     try:
         return [record.plan_id for record in reversed(read_history(Journal()).records)]
@@ -372,7 +372,7 @@ def _playbooks() -> list[str]:
 
 
 def _runs() -> list[str]:
-    from logctl.admin.changes.journal import Journal
+    from logctl.admin.journal.journal import Journal
     from logctl.admin.playbooks.runs import read_runs
 
     return [one.run_id for one in reversed(read_runs(Journal()).records)]

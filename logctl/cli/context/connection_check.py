@@ -94,7 +94,7 @@ def try_command(
     from logctl.admin.contexts.contexts import load
     from logctl.admin.contexts.target import ClusterTarget, chosen_target
     from logctl.admin.health.duties import tested_duties
-    from logctl.admin.team_setup.rights import tested_journal
+    from logctl.admin.team.rights import tested_journal
     from logctl.cli.shell.session import connected
 
     found = name_or_current(name or chosen_target().context, load())

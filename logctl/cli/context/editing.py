@@ -208,8 +208,8 @@ def _edit(name: str, change: Callable[[Context], Context]) -> None:
 def check_rules(context: Context) -> None:
     """Read the context's rules file, if any, and print what the file holds. Raises UsageError."""
     if context.rules:
+        from logctl.admin.listings.wording import counted
         from logctl.admin.rules.rules_file import read_rules
-        from logctl.admin.wording import counted
 
         protected, conditions = read_rules(context.rules_path, checks_types=True)
         counts = f"{counted(len(protected), 'protection')} and {counted(len(conditions), 'condition')} on topics"
@@ -230,8 +230,8 @@ def _check_backup_store(context: Context) -> None:
 def _warnings(context: Context) -> Iterator[str]:
     """Yield the warnings about a context's properties and its SSH hosts."""
     from logctl.admin.contexts.inventory import tunnel_hosts
+    from logctl.admin.contexts.openssh_login import openssh_hops
     from logctl.admin.contexts.properties import from_file, from_mapping, relative_paths, unsupported_mechanisms
-    from logctl.admin.contexts.ssh.openssh_login import openssh_hops
 
     in_file = from_file(context.command_config)[0] if context.command_config else []
     yield from relative_paths(in_file)

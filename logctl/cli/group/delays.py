@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from logctl.admin.groups.lag.delay_commands import LISTED_DELAYS, list_delays, set_delay, unset_delay
+from logctl.admin.lag.delay_commands import LISTED_DELAYS, list_delays, set_delay, unset_delay
 from logctl.admin.listings.declarations import scope_remark
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.text import neutral

@@ -6,7 +6,7 @@ import math
 from contextlib import closing, suppress
 from typing import Final
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.cli.service.run_command import ServiceCall
 from logctl.client.routing import Cluster
 from logctl.common.collector import CycleCollector

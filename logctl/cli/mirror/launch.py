@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.contexts.target import mirror_side
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.cli.mirror.run_options import durations_s, rate_bytes_per_s, requested_definition
 from logctl.cli.service.run_command import PreparedService, ServiceCall, ServiceLaunch
 from logctl.cli.shell import output
@@ -213,7 +213,7 @@ def _warn_of_transactions(source: ServiceCall, result: PassResult, timeout_s: fl
     """Name the open transactions at which partitions have ended."""
     if not result.held:
         return
-    from logctl.admin.topics.partitions import place_text
+    from logctl.admin.partitions.partitions import place_text
     from logctl.admin.transactions.open import oldest_open
 
     with source.connection_settings.client() as client:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from numbers import Number
 from typing import Any, Final
 
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.cli.shell import output
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import parse_timeout_s

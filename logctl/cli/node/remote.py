@@ -20,7 +20,7 @@ from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageEr
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context
     from logctl.admin.contexts.inventory import RemoteHost
-    from logctl.admin.contexts.ssh.known_hosts import HostKey
+    from logctl.admin.contexts.known_hosts import HostKey
     from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteOutput
     from logctl.admin.remote.nodes import RemoteNodes
 
@@ -164,8 +164,8 @@ class _Check:
 
     def _judged(self, name: str, key: HostKey) -> str:
         """What becomes of the key that the host shows."""
-        from logctl.admin.contexts.ssh.connection import key_address
-        from logctl.admin.contexts.ssh.known_hosts import HostKeyChanged, HostKeyUnknown
+        from logctl.admin.contexts.known_hosts import HostKeyChanged, HostKeyUnknown
+        from logctl.admin.contexts.ssh_connection import key_address
 
         host, known = self._remote.hosts[name], self._remote.known_hosts
         try:
@@ -229,8 +229,8 @@ def exec_command(
     """
     from logctl.admin.contexts.inventory import select
     from logctl.admin.contexts.target import refuse_empty_variables
+    from logctl.admin.listings.wording import last_lines
     from logctl.admin.remote.events import RemoteFailed
-    from logctl.admin.wording import last_lines
     from logctl.cli.shell.confirm import confirm_command
 
     if not context:

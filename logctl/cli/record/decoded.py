@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from logctl.admin.contexts.record_settings import RecordSettings, record_settings
 from logctl.admin.contexts.services import service_of
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.masks import MASK, has_field_rules
@@ -19,7 +20,6 @@ from logctl.admin.records.record_view import record_view
 from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable
 from logctl.admin.records.text import DecodedJson, Forms, MaskedPayload, Undecodable
 from logctl.admin.records.topic_formats import TopicFormat
-from logctl.admin.wording import counted
 from logctl.common.errors import PartialFailure
 from logctl.services.registry.plugin import REGISTRY
 

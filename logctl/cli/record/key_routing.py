@@ -12,10 +12,10 @@ from collections.abc import Callable
 from functools import cached_property
 from typing import Final
 
+from logctl.admin.listings.wording import counted
 from logctl.admin.records import key_placement
 from logctl.admin.records.key_placement import NAMED_MAX
 from logctl.admin.records.text import LineRun
-from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.text import BatchWriter, Forms
-from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.client.consuming.aborted import AbortWatch

@@ -17,8 +17,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.dead_letters import TOPIC_SETTING, dead_letter_topics
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.text import CountedRecord, Undecodable
-from logctl.admin.wording import counted
 from logctl.cli.record.confirmed_output import ConfirmedOutput
 from logctl.cli.record.input import Interrupts
 from logctl.cli.record.output import Printed, check_stdout_open

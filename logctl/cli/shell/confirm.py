@@ -9,9 +9,9 @@ from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.preview import preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
 from logctl.admin.listings.text import neutral
 from logctl.admin.runner import ChangeRun, Confirmation, facts, guard_decision, refuse
-from logctl.admin.sharing.topics import TEAM_TOPICS, discover_in
 from logctl.cli.shell.output import as_table, note, terminal_width, warn
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import Declined, UsageError

@@ -13,19 +13,19 @@ from contextlib import suppress
 
 import typer
 
-from logctl.admin.changes.history import History, read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.recorded_clusters import Record, context_names, records_of
-from logctl.admin.changes.team.reading import (
+from logctl.admin.contexts.contexts import load
+from logctl.admin.contexts.session import FrontEnd, open_session
+from logctl.admin.contexts.target import ClusterTarget, chosen_target
+from logctl.admin.journal.history import History, read_history
+from logctl.admin.journal.journal import Journal
+from logctl.admin.journal.reading import (
     SHARED_TIMEOUT_S,
     UNSHARED_TIMEOUT_S,
     local_journal_after,
     may_be_shared,
     whole_journal,
 )
-from logctl.admin.contexts.contexts import load
-from logctl.admin.contexts.session import FrontEnd, open_session
-from logctl.admin.contexts.target import ClusterTarget, chosen_target
+from logctl.admin.journal.recorded_clusters import Record, context_names, records_of
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError

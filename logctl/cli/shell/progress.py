@@ -19,7 +19,7 @@ from logctl.admin.changes.outcomes import progress_text
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.text import neutral, neutral_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Progress
 from logctl.common.errors import LogctlError

@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session, session_with
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.command import StatementOptions
 from logctl.cli.shell.exits import Exit

@@ -11,7 +11,7 @@ import runpy
 import sys
 import threading
 
-from logctl.admin.changes import journal
+from logctl.admin.journal import journal
 from logctl.common.system.folders import state_home
 
 

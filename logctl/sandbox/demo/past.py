@@ -20,8 +20,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from typing import Final
 
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Journal
+from logctl.admin.journal.history import read_history
+from logctl.admin.journal.journal import Journal
 from logctl.admin.runner import Origin, plan_undo
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline, now_ms

@@ -22,6 +22,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
+from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.nodes import list_nodes
 from logctl.admin.nodes.shared_settings import read_shared_settings
 from logctl.admin.nodes.start import start_node
@@ -34,7 +35,6 @@ from logctl.admin.playbooks.runs import BEGUN
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.users.users import AlterUser, CreateUser, Credential, Secret
-from logctl.admin.wording import counted
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError

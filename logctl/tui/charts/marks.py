@@ -8,9 +8,9 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.listing import description_of
+from logctl.admin.journal.listing import description_of
+from logctl.admin.listings.wording import counted
 from logctl.admin.timeline.changes import change_text
-from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item
 from logctl.tui.data.sources import CHANGES
 from logctl.tui.data.store import ReadingStore

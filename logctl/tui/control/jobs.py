@@ -35,8 +35,8 @@ from logctl.admin.changes.reversibility import has_undo
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.runner import ChangeRun, Confirmation
-from logctl.admin.wording import counted
 from logctl.common.errors import (
     Cancelled,
     DeadlineExceeded,

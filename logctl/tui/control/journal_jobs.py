@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.reversibility import has_undo
-from logctl.admin.changes.team.journals import journal_to_read
-from logctl.admin.changes.team.reading import current_record
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import JournalledPlan, read_history
+from logctl.admin.journal.journals import journal_to_read
+from logctl.admin.journal.reading import current_record
 from logctl.admin.runner import Origin, plan_resume, plan_undo
 from logctl.common.errors import Declined
 from logctl.tui.data.journal_feed import listed_record

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.listings.declarations import scope_remark
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.common.errors import Declined, LogctlError
 from logctl.tui.control.actions import SOME, Action, Dashboard
@@ -57,8 +57,8 @@ def _set_mute(dashboard: Dashboard, incidents: Sequence[Item], duration: str | N
 
 def _store_mute(session: Session, incidents: Sequence[Item], duration: str | None) -> str:
     """Add or remove the mutes, and return what was done. Raises LogctlError."""
-    from logctl.admin.changes.team.declarations import identified_cluster
     from logctl.admin.health.causes.mutes import mute_duration_ms, mute_of, mutes_at
+    from logctl.admin.journal.declarations import identified_cluster
 
     cluster, mutes = identified_cluster(session), mutes_at(now_ms())
     if duration is None:

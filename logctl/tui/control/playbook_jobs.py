@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from logctl.admin.changes.events import Event, PlanBegun
 from logctl.admin.changes.guard import GuardDecision, GuardVerdict
-from logctl.admin.changes.history import DONE
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import DONE
 from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks import runs
 from logctl.admin.playbooks.consequences import with_consequences

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.changes.events import GateRefusal, ItemFailed, StepLeftOut
 from logctl.admin.listings.units import rate_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -18,7 +18,7 @@ def moves_left(session: Session, partitions: Iterable[TopicPartition], waiting: 
     """The names of the partitions that still move, and the job's status. `waiting`: how many partitions are in waves
     that have not begun. Raises LogctlError."""
     from logctl.admin.moves.monitor import MoveMonitor
-    from logctl.admin.topics.partitions import place_text
+    from logctl.admin.partitions.partitions import place_text
 
     seen = MoveMonitor().look(session.cluster, session.deadline, list(partitions))
     names = [place_text(move.rest.place) for move in seen.moves]

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from logctl.admin.listings.cells import subject_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.data.collect import Item
 from logctl.tui.data.sources import HEALTH

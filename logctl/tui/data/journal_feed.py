@@ -5,11 +5,11 @@ from __future__ import annotations
 import threading
 from typing import Final
 
-from logctl.admin.changes.history import JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.listing import listed
-from logctl.admin.changes.team.journals import journal_to_read, journal_version
-from logctl.admin.changes.team.reading import skipped_text
+from logctl.admin.journal.history import JournalledPlan, read_history
+from logctl.admin.journal.journal import Journal
+from logctl.admin.journal.journals import journal_to_read, journal_version
+from logctl.admin.journal.listing import listed
+from logctl.admin.journal.reading import skipped_text
 from logctl.admin.timeline.changes import affected_resources
 from logctl.client.routing import Cluster
 from logctl.tui.data.collect import ReadItems

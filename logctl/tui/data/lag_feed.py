@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.lag.listing import group_item, worst_partitions
-from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.report import idle_groups
-from logctl.admin.groups.lag.slow_brokers import BrokerWait
 from logctl.admin.groups.offset_expiry import ExpiryReader, OffsetExpiry
 from logctl.admin.health.causes.mutes import batch_jobs
 from logctl.admin.health.causes.shared_samples import SharedSampler
+from logctl.admin.lag.listing import group_item, worst_partitions
+from logctl.admin.lag.model import JudgedGroup
+from logctl.admin.lag.report import idle_groups
+from logctl.admin.lag.slow_brokers import BrokerWait
 from logctl.client.deadline import now_ms
 from logctl.tui.data.collect import Item, ReadItems
 

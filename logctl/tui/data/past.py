@@ -106,15 +106,15 @@ def _source(
 
 def _read_group(group: str, session: Session, length_ms: int) -> ReadItems:
     from logctl.admin.groups.group_history import group_history
-    from logctl.admin.timeline.period import Period
+    from logctl.admin.listings.period import Period
 
     history = group_history(session.cluster, group, Period(length_ms), session.deadline)
     return ReadItems([_past(group, history)], reasons(history.failures))
 
 
 def _read_topic(topic: str, session: Session, length_ms: int) -> ReadItems:
+    from logctl.admin.listings.period import Period
     from logctl.admin.timeline.history import topic_history
-    from logctl.admin.timeline.period import Period
 
     history = topic_history(session.cluster, [topic], Period(length_ms), session.deadline)
     return ReadItems([_past(topic, history)], reasons(history.failures))
@@ -136,7 +136,7 @@ def _read_cluster(session: Session, length_ms: int) -> ReadItems:
 
 def _read_shown_groups(store: ReadingStore, session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.groups.group_history import group_history
-    from logctl.admin.timeline.period import Period
+    from logctl.admin.listings.period import Period
 
     known, groups = store.value(LAG_PASTS), store.value(LAG.name).by_name
     if store.trend(GROUP_LAG).is_full:

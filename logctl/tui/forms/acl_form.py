@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.acls.rules import OPERATIONS
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.tui.forms.fields import (
     ANY_COMMA,
     COMMA_BEFORE_USER,

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.tui.forms.topic_forms import FOREVER
 
 if TYPE_CHECKING:

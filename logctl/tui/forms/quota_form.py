@@ -8,12 +8,12 @@ from typing import Any, Final
 
 from logctl.admin.changes.arguments import named_values
 from logctl.admin.changes.operation import Plan
-from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.members import members_of
+from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.listings.units import rate_text
+from logctl.admin.listings.wording import listed
 from logctl.admin.quotas.quotas import LIMITS, Subject, in_order, limit_text, list_quotas
-from logctl.admin.wording import listed
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.names import DEFAULT_ENTITY

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import time_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.durations import span_ms
 from logctl.common.errors import UsageError
 from logctl.tui.forms.fields import COMMA_BEFORE_TOPIC, FieldKind, FieldValues, FormField, text_or_none, texts_of

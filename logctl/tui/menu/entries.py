@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.registry import changes_of
 from logctl.admin.changes.risk import Risk
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.menu.present import PresentValue, shared_obstacles, subject_state

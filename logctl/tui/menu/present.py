@@ -7,8 +7,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.listings.short_names import NameRoom, numbered, short_names
 from logctl.admin.listings.units import count_text, rate_count_text, size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.figures import retention_text
-from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import HEALTH, LAG
 from logctl.tui.data.store import ReadingStore

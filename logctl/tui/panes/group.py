@@ -32,8 +32,8 @@ def lag_shares(group: str) -> PolledSource:
 
 def _read_shares(group: str, session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag.measure import AgePrecision
-    from logctl.admin.groups.lag.reading import lag_of_groups
+    from logctl.admin.groups.lag_figures import AgePrecision
+    from logctl.admin.groups.lag_reading import lag_of_groups
 
     found = lag_of_groups(
         session.cluster, GroupSelection((group,)), session.deadline, times=AgePrecision.NONE, without_markers=True

@@ -150,8 +150,8 @@ class TopicPane(NamedTuple):
 
     def _read_lags(self, session: Session, visible: Sequence[str]) -> ReadItems:
         from logctl.admin.groups.groups import GroupSelection
-        from logctl.admin.groups.lag.measure import AgePrecision
-        from logctl.admin.groups.lag.reading import lag_of_groups
+        from logctl.admin.groups.lag_figures import AgePrecision
+        from logctl.admin.groups.lag_reading import lag_of_groups
 
         groups = GroupSelection(tuple(name for name, _ in self.readers()[:_GROUPS_READ]))
         if not groups.names:  # would select all groups
@@ -223,8 +223,8 @@ class _ShareReader:
 
 
 def _read_writers(topic: str, session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.clients.listing import client_label
-    from logctl.admin.clients.monitor import ClientMonitor
+    from logctl.admin.quotas.client_listing import client_label
+    from logctl.admin.quotas.client_monitor import ClientMonitor
     from logctl.client.admin.clients import ClientFilter
 
     clients = ClientMonitor(ClientFilter(topic), reads_groups=False).look(session).items

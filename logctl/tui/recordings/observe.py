@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text, time_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, PolledSource, Reading

@@ -14,7 +14,7 @@ from textual.message import Message
 from textual.scroll_view import ScrollView
 from textual.strip import Strip
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.tui.records.record_document import MATCHES_MAX, Rows, message_document, wrapped_rows
 from logctl.tui.records.search_marks import marked_lines
 from logctl.tui.widgets.columns import MUTED

@@ -17,7 +17,7 @@ from textual.widgets import Static
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import rate_count_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import LogctlError
 from logctl.tui.records.browsing import TopicBrowsing
 from logctl.tui.records.search_marks import marked_ranges, split_at_marks

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from logctl.admin.changes.listing import LISTED, plan_text, shown
+from logctl.admin.journal.listing import LISTED, plan_text, shown
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import all_changes

@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from logctl.admin.clients.listing import client_columns, client_label
 from logctl.admin.listings.columns import plain, rate
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
+from logctl.admin.quotas.client_listing import client_columns, client_label
 from logctl.client.names import check_name
 from logctl.common.errors import Declined
 from logctl.common.system import shell_words

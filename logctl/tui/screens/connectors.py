@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.services.connect.admin.listing import LISTED, state_text
 from logctl.tui.control.actions import NOTHING, ONE, changes, names, opens
 from logctl.tui.data.collect import Item

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag.listing import SUMMARY
 from logctl.admin.groups.listing import LISTED
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS
+from logctl.admin.lag.listing import SUMMARY
 from logctl.admin.listings.columns import Column
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import UsageError
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.charts.pasts import group_charts

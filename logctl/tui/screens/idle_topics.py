@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import LISTED
 from logctl.admin.topics.usage_listing import USAGE_COLUMNS
-from logctl.admin.wording import counted
 from logctl.common.durations import parse_duration_s
 from logctl.tui.control.actions import changes, names, opens
 from logctl.tui.data.collect import PolledSource, ReadItems

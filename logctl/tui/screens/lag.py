@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag.listing import LAG
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS, WINDOW_COLUMNS, figure_of, figure_texts
+from logctl.admin.lag.listing import LAG
 from logctl.admin.listings.units import count_text
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.charts.pasts import group_charts

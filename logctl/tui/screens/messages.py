@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, cast
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.positions import parse_position
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard

@@ -8,13 +8,13 @@ from functools import lru_cache
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.changes.listing import description_of
-from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
+from logctl.admin.journal.listing import description_of
+from logctl.admin.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.listings.columns import Column, count, frequency, plain, size
 from logctl.admin.listings.units import count_text, size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import SIZED
 from logctl.admin.topics.service_topics import is_service_state
-from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.charts.sparklines import lag_trend_column, writes_trend_column
 from logctl.tui.control.actions import ONE, Action, opens_row

@@ -123,7 +123,7 @@ def _new_rows(found: FoundTopics, topic: Topic) -> list[Item]:
 
 def _figures(session: Session, visible: Sequence[str]) -> ReadItems:
     """Sizes at the leaders and offsets of the partitions in the window."""
-    from logctl.admin.topics.partitions import parse_places
+    from logctl.admin.partitions.partitions import parse_places
     from logctl.client.admin.log_dirs import leader_sizes
     from logctl.client.admin.partition_offsets import edges
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.listings.wording import with_letters
 from logctl.admin.quotas.listing import LIMIT_OF_COLUMN
-from logctl.admin.wording import with_letters
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.optional import OptionalView, optional_source

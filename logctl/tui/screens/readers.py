@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
-from logctl.admin.groups.lag.verdict import SEVERITY
-from logctl.admin.groups.lag.words import word_of
+from logctl.admin.lag.listing import TIME_LAG_COLUMN
+from logctl.admin.lag.verdict import SEVERITY
+from logctl.admin.lag.words import word_of
 from logctl.admin.listings.columns import Column, count, frequency, plain
 from logctl.client.names import check_name
 from logctl.common.system import shell_words

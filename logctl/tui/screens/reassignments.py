@@ -8,9 +8,9 @@ from typing import Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import DETAIL
 from logctl.admin.listings.units import duration_text, rate_text, size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.moves.grid import GridMove, copied_share
 from logctl.admin.moves.move_listing import MOVE_COLUMNS
-from logctl.admin.wording import counted
 from logctl.tui.control.actions import NOTHING, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept

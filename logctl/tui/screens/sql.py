@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.text import neutral_json
 from logctl.admin.listings.units import time_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.common.system import shell_words
 from logctl.tui.control.actions import SOME, Action, Dashboard

@@ -7,8 +7,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import count_text, rate_count_text, size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.usage_listing import last_write_text
-from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, kept
 from logctl.tui.view import Page, ResourceView

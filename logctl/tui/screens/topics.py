@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import UNKNOWN
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import LISTED, REMOTE_SIZES, SIZED
 from logctl.admin.topics.service_topics import is_service_state
 from logctl.admin.topics.usage_listing import last_write_text
-from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
@@ -58,7 +58,7 @@ class _Readers:
 
     def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
         if visible and time.monotonic() >= self._due_s:
-            from logctl.admin.usage.topic_readers import members_of_all_topics
+            from logctl.admin.groups.topic_readers import members_of_all_topics
 
             began_s = time.monotonic()
             by_topic, failures = members_of_all_topics(session.cluster, session.deadline)

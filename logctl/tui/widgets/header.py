@@ -10,7 +10,7 @@ from rich.cells import cell_len
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.cluster_state import (
     CRITICAL,

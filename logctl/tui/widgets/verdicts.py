@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from logctl.admin.groups.lag.alerts import urgency
-from logctl.admin.groups.lag.listing import catch_up_text, time_lag_text
-from logctl.admin.groups.lag.words import state_of
 from logctl.admin.groups.share_listing import figure_texts
+from logctl.admin.lag.alerts import urgency
+from logctl.admin.lag.listing import catch_up_text, time_lag_text
+from logctl.admin.lag.words import state_of
 from logctl.admin.listings.units import rate_count_text
 from logctl.tui.data.collect import Item
 from logctl.tui.panes.parts import packed_fields

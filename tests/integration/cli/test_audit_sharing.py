@@ -9,12 +9,12 @@ from support.dashboard import dashboard
 from support.team import Operator, share, team_table
 
 from logctl import api
-from logctl.admin.changes.journal import Invocation
 from logctl.admin.changes.registry import find
-from logctl.admin.changes.team.journals import journal_to_write
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.journal import Invocation
+from logctl.admin.journal.journals import journal_to_write
+from logctl.admin.journal.team_topics import HISTORY, JOURNAL_TOPIC, STATE_TOPIC
 from logctl.admin.runner import plan_change
-from logctl.admin.sharing.topics import HISTORY, JOURNAL_TOPIC, STATE_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.service_topics import recognise_topics
 from logctl.tui.data.journal_feed import read_changes

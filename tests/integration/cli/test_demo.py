@@ -20,9 +20,9 @@ from support.dashboard import dashboard
 from support.waiting import wait_until
 
 from logctl.admin.catalogue.read_registry import find_read
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.history import read_history
+from logctl.admin.journal.journal import Journal
 from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
 from logctl.sandbox.demo.cluster import DemoCluster, demo_cluster, user_folders
@@ -110,7 +110,7 @@ def test_the_past_has_its_incidents_and_leaves_no_alarm():
 
 
 def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
-    monkeypatch.setattr("logctl.admin.groups.lag.verdict.PATIENCE_S", 4.0)
+    monkeypatch.setattr("logctl.admin.lag.verdict.PATIENCE_S", 4.0)
     with demo_cluster(past_s=0) as cluster, open_session(ClusterTarget(cluster.addresses), 30) as session:
         watch = find_read("cluster health").poller({})
         cluster.stage("group")

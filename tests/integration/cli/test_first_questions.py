@@ -14,7 +14,7 @@ from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.groups.lag.commit_pattern import pattern_of, recent_logs
+from logctl.admin.groups.commit_pattern import pattern_of, recent_logs
 from logctl.admin.health.causes.backlogs import BacklogReader
 from logctl.client.admin.partition_offsets import edges
 from logctl.common.errors import AccessDenied, Unreachable
@@ -138,7 +138,7 @@ def test_a_write_with_an_old_timestamp_is_seen_while_the_topic_is_watched(logctl
         write_old_records(bootstrap, name, "a", 40 * DAY_MS)
         return offsets
 
-    monkeypatch.setattr("logctl.admin.usage.idle_topics.edges", edges_then_write)
+    monkeypatch.setattr("logctl.admin.topics.idle_topics.edges", edges_then_write)
     assert idle(logctl, name, "30d")["topics"] == []
 
 

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from support.waiting import wait_until
 
-from logctl.admin.growth.group_starts import GroupStarter
+from logctl.admin.topics.group_starts import GroupStarter
 from logctl.common.errors import AccessDenied
 
 NO_OFFSET = -1001
@@ -83,6 +83,6 @@ def test_a_denied_transaction_names_the_grant(logctl, topic, consumer, monkeypat
         raise AccessDenied("TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
 
     join(consumer, topic)
-    monkeypatch.setattr("logctl.admin.growth.group_starts.TransactionRequests.init_producer_id", deny)
+    monkeypatch.setattr("logctl.admin.topics.group_starts.TransactionRequests.init_producer_id", deny)
     done = logctl("topic", "alter", topic, "--partitions", "2", "--start-groups", "all", "-y")
     assert "--transactional-id logctl-offsets- --pattern prefixed --operation write" in done.err

@@ -10,8 +10,8 @@ import pytest
 from support.fixtures.cli import run_in_process
 
 from logctl import api
-from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.plan_files import read_plan
+from logctl.admin.journal.journal import Invocation, Journal
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from support.clusters.local_cluster import several_up
 from support.team import Operator, share, team_table
 
 from logctl import api
-from logctl.admin.sharing.topics import DECLARATIONS
+from logctl.admin.journal.team_topics import DECLARATIONS
 
 
 @pytest.fixture(scope="module")

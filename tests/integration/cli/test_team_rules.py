@@ -10,8 +10,8 @@ from support.clusters.registry import avro_record, running_registry
 from support.team import Operator, share, team_table
 
 from logctl import api
-from logctl.admin.sharing.tables import DocumentTable
-from logctl.admin.sharing.topics import DECLARATIONS, RULES, RULES_TOPIC, SHARING_MARK
+from logctl.admin.journal.tables import DocumentTable
+from logctl.admin.journal.team_topics import DECLARATIONS, RULES, RULES_TOPIC, SHARING_MARK
 from logctl.client.routing import leaderless
 
 PROTECTION = "protected:\n  - {topics: pay, message: Ask first.}\n"

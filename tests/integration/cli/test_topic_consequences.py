@@ -10,8 +10,8 @@ from confluent_kafka import Producer
 from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.changes import executor
+from logctl.admin.groups import topic_readers
 from logctl.admin.topics import delete_records, trim_policy
-from logctl.admin.usage import topic_readers
 from logctl.client.admin import offsets
 from logctl.client.producing.partitioner import murmur2
 from logctl.common.errors import Unreachable

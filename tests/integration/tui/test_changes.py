@@ -10,10 +10,10 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.dashboard import dashboard
 
-from logctl.admin.changes.history import INTERRUPTED
-from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+from logctl.admin.journal.history import INTERRUPTED
+from logctl.admin.journal.journal import Invocation, Journal
 from logctl.admin.runner import plan_change
 from logctl.tui.data.cluster import ShownCluster
 

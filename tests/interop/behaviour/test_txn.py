@@ -135,7 +135,7 @@ def test_health_names_an_open_transaction_and_its_remedy_frees_the_readers(
 def test_markers_and_aborted_records_are_no_lag_in_many_partitions(
     cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, topic: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("logctl.admin.groups.lag.ages.FEW_POSITIONS", 0)
+    monkeypatch.setattr("logctl.admin.groups.lag_ages.FEW_POSITIONS", 0)
     name = fresh("pay")
     logctl("record", "produce", topic, "-K", ":", "-p", "0", "--transactional-id", name, stdin="read:0\n")
     with open_transaction(cluster, name, topic) as producer:

@@ -13,9 +13,9 @@ from support.fixtures.cli import command, environment
 from support.team import Operator, share, team_table
 from support.waiting import settles, wait_until
 
-from logctl.admin.sharing.lease import lease_owners
-from logctl.admin.sharing.tables import DocumentTable
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
+from logctl.admin.journal.lease import lease_owners
+from logctl.admin.journal.tables import DocumentTable
+from logctl.admin.journal.team_topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
 from logctl.client.consuming.group_member import ask_coordinator, leave_request
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Deadline

@@ -8,8 +8,8 @@ from unittest.mock import patch
 
 from support.command_runner import run_command
 
-from logctl.admin.changes.journal import Journal
-from logctl.admin.sharing.topics import LEASE_PREFIX, TEAM_TOPICS
+from logctl.admin.journal.journal import Journal
+from logctl.admin.journal.team_topics import LEASE_PREFIX, TEAM_TOPICS
 from logctl.client.connection.link import Link
 from logctl.wire.api import API
 

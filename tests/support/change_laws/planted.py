@@ -5,7 +5,7 @@ from support.change_laws.judge import Law
 from logctl.admin import runner
 from logctl.admin.changes import executor
 from logctl.admin.changes.state_check import Remaining
-from logctl.admin.changes.undo import UndoPlan
+from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.quotas import quotas
 
 _change_quota = quotas.change_quota.function

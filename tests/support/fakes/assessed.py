@@ -3,9 +3,9 @@
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.changes.topic_transition import TopicState
 from logctl.admin.configs.inheritance import broker_defaults, inherited
-from logctl.admin.consequences.assessment import with_effects
-from logctl.admin.consequences.forecast import TopicForecast
-from logctl.admin.consequences.topic_reader import TopicReader
+from logctl.admin.effects.assessment import with_effects
+from logctl.admin.effects.forecast import TopicForecast
+from logctl.admin.effects.topic_reader import TopicReader
 from logctl.client.admin.configs import Entity
 
 DEFAULTS = {"retention.ms": "604800000", "retention.bytes": "-1", "cleanup.policy": "delete"}

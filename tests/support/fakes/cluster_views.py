@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.groups.lag.measure import PartitionLag
-from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.causes.growth import GrowthMeter
 from logctl.admin.health.checks import judge
+from logctl.admin.lag.verdict import LagVerdict
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.group_kinds import Member

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from support.fakes import fake_resources
 
-from logctl.admin.changes.journal import Journal
+from logctl.admin.journal.journal import Journal
 
 
 @pytest.fixture

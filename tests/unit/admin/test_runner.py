@@ -12,10 +12,10 @@ from support.fakes.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.changes.events import ItemDone, StepStarted, Unjournalled, Verified
 from logctl.admin.changes.guard import GuardVerdict
-from logctl.admin.changes.history import JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Risk
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
+from logctl.admin.journal.history import JournalledPlan, read_history
+from logctl.admin.journal.journal import Journal
 from logctl.admin.runner import (
     ChangeRun,
     Confirmation,

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.streams.instances import StreamThread, has_stream_threads, instances_of
+from logctl.admin.groups.streams_instances import StreamThread, has_stream_threads, instances_of
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.streams.applications import StreamsApplication
+from logctl.admin.groups.streams_applications import StreamsApplication
+from logctl.admin.groups.streams_ownership import GroupEvidence, Ownership, TopicOwner, possible_ids, role_of
 from logctl.admin.streams.reset import choose_topics
-from logctl.admin.topics.streams_ownership import GroupEvidence, Ownership, TopicOwner, possible_ids, role_of
 from logctl.common.errors import AccessDenied, OperationFailed
 
 BY_STREAMS = {"message.timestamp.type": "CreateTime"}

@@ -7,8 +7,8 @@ import random
 import pytest
 
 from logctl.admin.changes.registry import find
-from logctl.admin.clients.monitor import client_item
-from logctl.admin.clients.survey import GroupClient, SeenClient, merged_reports, with_groups
+from logctl.admin.quotas.client_monitor import client_item
+from logctl.admin.quotas.client_survey import GroupClient, SeenClient, merged_reports, with_groups
 from logctl.client.admin.clients import ClientFilter
 from logctl.common.errors import Declined
 from logctl.security.quotas import client, matches, precedence

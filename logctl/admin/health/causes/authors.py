@@ -13,7 +13,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
     from logctl.client.routing import Cluster
 
 _DAY_MS: Final = 86_400_000
@@ -39,12 +39,12 @@ class PlanReader:
     def read(self, cluster: Cluster, *, of_team: bool = True) -> list[JournalledPlan]:
         """Return the plans for this cluster or for no cluster, the oldest first: the same list until the journal
         changes. Makes no request unless `of_team`. Raises LogctlError, OSError."""
-        from logctl.admin.changes.journal import Journal
-        from logctl.admin.changes.team.journals import journal_to_read, journal_version
+        from logctl.admin.journal.journal import Journal
+        from logctl.admin.journal.journals import journal_to_read, journal_version
 
         version = cluster.cluster_id, journal_version(cluster if of_team else None)
         if version != self._version and (of_team or self._plans or Journal().path.exists()):
-            from logctl.admin.changes.history import read_history
+            from logctl.admin.journal.history import read_history
 
             records = read_history(journal_to_read(cluster, whole=True) if of_team else Journal()).records
             self._plans = [record for record in records if record.cluster_id in (cluster.cluster_id, None)]

@@ -9,14 +9,14 @@ from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.offset_expiry import ExpiryReader, OffsetExpiry
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.shared_samples import SharedSampler
+from logctl.admin.lag.model import JudgedGroup
+from logctl.admin.lag.verdict import LagVerdict
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.group_kinds import SHARE

@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from logctl.admin.balance.layout import keeps_racks
 from logctl.admin.health.causes.evidence import Evidence, Unexplained, effects_of
 from logctl.admin.health.causes.model import Cause, cause, change_remedy
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted
+from logctl.admin.moves.balance.layout import keeps_racks
 from logctl.admin.moves.capacities import capacities_of
 from logctl.admin.nodes.cluster_view import ClusterView
-from logctl.admin.wording import counted
 from logctl.client.connection.link import NotOffered
 
 _MIN_GAP_BYTES: Final = 8 << 20

@@ -25,9 +25,9 @@ from logctl.admin.health.causes.model import (
     start_remedy,
 )
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.nodes.cluster_view import ClusterView, missing, unanswered
 from logctl.admin.nodes.damage import LogDirFault
-from logctl.admin.wording import counted, listed
 from logctl.client.connection.cluster_identity import OtherCluster
 from logctl.client.connection.dial import AdvertisedUnreachable
 from logctl.common.errors import AccessDenied, LogctlError

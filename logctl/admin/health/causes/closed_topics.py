@@ -16,7 +16,7 @@ from logctl.common.system import shell_words
 from logctl.wire.closed_topics import MARKER_SETTING
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
 
 _SIGNS: Final = (MARKER_SETTING, "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms")
 _ONLY_SAVED: Final = "the topic's newest records are then only in the backup"

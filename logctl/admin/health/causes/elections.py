@@ -7,8 +7,8 @@ from typing import Final
 
 from logctl.admin.health.causes.evidence import Evidence, Unexplained, outside_recovered_quorum, topic_of
 from logctl.admin.health.causes.model import Cause, brokers_text, cause, change_remedy
+from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.leaderless import why_leaderless
-from logctl.admin.wording import counted
 
 _NAMED_MAX: Final = 5
 _EXPLAINED: Final = ("offline-partitions", "under-min-isr", "under-replicated", "at-min-isr", "group-coordinators")

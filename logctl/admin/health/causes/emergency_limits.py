@@ -15,7 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
+    from logctl.admin.journal.history import JournalledPlan
 
 MIN_AGE_MS: Final = 60_000
 """The lowest retention.ms that a remedy offers."""

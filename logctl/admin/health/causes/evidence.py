@@ -10,20 +10,20 @@ from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.health.causes.model import LEVELS, Cause, Level
 from logctl.admin.health.findings import HealthFinding, HealthThresholds
 from logctl.admin.listings.cells import subject_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.nodes.cluster_view import ClusterView
-from logctl.admin.topics.unread import UnreadCount
-from logctl.admin.wording import counted, listed
+from logctl.admin.partitions.unread import UnreadCount
 from logctl.wire.generations import was_recovered_between
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import JournalledPlan
     from logctl.admin.groups.dead_letters import DeadLetterTopic
-    from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-    from logctl.admin.groups.lag.quotas import ReachedQuota
-    from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
     from logctl.admin.groups.offset_expiry import OffsetExpiry
     from logctl.admin.health.causes.growth import Growth
     from logctl.admin.health.causes.mutes import Mute
+    from logctl.admin.journal.history import JournalledPlan
+    from logctl.admin.lag.quotas import ReachedQuota
+    from logctl.admin.lag.verdict import LagVerdict
     from logctl.common.errors import LogctlError
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault

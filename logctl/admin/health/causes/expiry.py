@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.measure import PartitionLag
-from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.settings import duration_setting, size_setting
+from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.client.positions import TopicPartition
 

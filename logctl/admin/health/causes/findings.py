@@ -23,8 +23,8 @@ from logctl.admin.health.causes.model import Cause, Remedy, brokers_text, cause,
 from logctl.admin.health.causes.settings import size_setting
 from logctl.admin.health.findings import HealthFinding
 from logctl.admin.listings.units import duration_text, rate_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.nodes.cluster_view import ClusterView, missing
-from logctl.admin.wording import counted, listed
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 
 _TITLES: Final = {

@@ -12,7 +12,7 @@ from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TO
 from logctl.client.admin.group_kinds import SHARE
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag.measure import GroupLag
+    from logctl.admin.groups.lag_figures import GroupLag
 
 
 def setup_causes(evidence: Evidence) -> Iterator[Cause]:

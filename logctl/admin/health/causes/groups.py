@@ -10,13 +10,6 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
-from logctl.admin.groups.lag.words import (
-    FASTER_CONSUMERS,
-    FEWER_REDELIVERIES,
-    MORE_CONSUMERS,
-    MORE_MEMBERS,
-    STALL_ADVICE,
-)
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
 from logctl.admin.health.causes.emergency_limits import restoring_remedies
 from logctl.admin.health.causes.evidence import Backlog, Evidence
@@ -28,14 +21,21 @@ from logctl.admin.health.causes.merging import with_groups_merged
 from logctl.admin.health.causes.model import SHOW_HISTORY, Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
+from logctl.admin.lag.words import (
+    FASTER_CONSUMERS,
+    FEWER_REDELIVERIES,
+    MORE_CONSUMERS,
+    MORE_MEMBERS,
+    STALL_ADVICE,
+)
 from logctl.admin.listings.units import duration_text, rate_count_text
+from logctl.admin.listings.wording import counted, listed, with_noun
 from logctl.admin.plugins import hooks
-from logctl.admin.wording import counted, listed, with_noun
 from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag.measure import PartitionLag
-    from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.admin.groups.lag_figures import PartitionLag
+    from logctl.admin.lag.verdict import LagVerdict
 
     Judged = tuple[PartitionLag, LagVerdict]
 

@@ -7,7 +7,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
-from logctl.admin.changes.history import DONE, HANDED_OVER
 from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.incidents import (
@@ -23,6 +22,7 @@ from logctl.admin.health.causes.incidents import (
 from logctl.admin.health.causes.made_changes import MadeChange, ended_ms, made_change
 from logctl.admin.health.causes.model import UNCHECKED_MARK, UNDO, Cause
 from logctl.admin.health.causes.recovery import measure_recovery
+from logctl.admin.journal.history import DONE, HANDED_OVER
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.admin.plugins import plugins

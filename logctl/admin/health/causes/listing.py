@@ -12,7 +12,7 @@ from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import iso_time
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.health.findings import HealthFinding

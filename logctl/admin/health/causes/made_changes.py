@@ -10,10 +10,10 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.registry import find
 from logctl.admin.health.causes.model import Remedy, undone_plan
+from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.plugins import plugins
 from logctl.admin.quotas.quotas import Subject, parts_of
 

@@ -10,7 +10,7 @@ from typing import Final
 
 from logctl.admin.groups.expiry_listing import time_left_text
 from logctl.admin.health.causes.model import SHOW_HISTORY, UNCHECKED_MARK, Cause, cause, read_remedy
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 
 _SHOWN_GROUPS: Final = 5
 _NAMED_GROUPS: Final = 20

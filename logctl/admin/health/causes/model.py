@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.plugins import plugins
-from logctl.admin.wording import with_noun
 from logctl.common.system import shell_words
 
 _DECLARED: Final = [kind for plugin in plugins() if plugin.check for kind in plugin.check.cause_kinds]

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.team.declarations import DeclarationStore
 from logctl.admin.health.causes.model import KINDS, LEVELS, Cause, Level
-from logctl.admin.wording import listed
+from logctl.admin.journal.declarations import DeclarationStore
+from logctl.admin.listings.wording import listed
 from logctl.client.routing import Cluster
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError

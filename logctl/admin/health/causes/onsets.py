@@ -54,7 +54,7 @@ class OnsetReader:
 
     def _read_onset(self, cluster: Cluster, backlog: Backlog, deadline: Deadline) -> None:
         from logctl.admin.groups.group_history import group_history
-        from logctl.admin.timeline.period import Period
+        from logctl.admin.listings.period import Period
 
         places = {entry[:2] for entry, _ in backlog.partitions}
         topics = {topic for topic, _ in places}

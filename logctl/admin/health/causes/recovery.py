@@ -9,7 +9,7 @@ from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.incidents import Incident, MeasuredRecovery
 from logctl.admin.health.causes.services import is_service_silent
 from logctl.admin.listings.units import rate_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import AccessDenied
 
 _CALM_MS: Final = 15_000

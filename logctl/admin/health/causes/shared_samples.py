@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.lag.model import JudgedGroup
+from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.nodes.reuse import Reuse
 from logctl.client.deadline import LOOK_AGAIN_S, Deadline
 from logctl.client.routing import Cluster

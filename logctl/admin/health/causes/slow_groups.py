@@ -9,10 +9,10 @@ from logctl.admin.health.causes.authors import last_quota_change, moment_text
 from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy, undo_remedy
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag.quotas import ReachedQuota
+    from logctl.admin.lag.quotas import ReachedQuota
 
 _LIMIT: Final = "consumer_byte_rate"
 _QUOTA_AGE_MS: Final = 30_000

@@ -25,6 +25,7 @@ from logctl.admin.health.causes.model import (
 )
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.cluster_view import ClusterView, unanswered
 from logctl.admin.topics.tier_status import (
     BrokerTier,
@@ -35,7 +36,6 @@ from logctl.admin.topics.tier_status import (
     tier_status,
     tiered_topics,
 )
-from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError

@@ -8,8 +8,8 @@ from typing import Final
 from logctl.admin.health.broker_checks import transaction_severity
 from logctl.admin.health.causes.evidence import Evidence, Unexplained
 from logctl.admin.health.causes.model import Cause, Level, Remedy, cause, change_remedy, positional, read_remedy
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.transactions.blocking import BlockingTransaction
-from logctl.admin.wording import counted, listed
 
 _SHOWN: Final = 5
 _NAMED_GROUPS: Final = 20

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy
+from logctl.admin.journal.team_topics import STATE_TOPIC
 from logctl.admin.nodes.cluster_view import ClusterView
-from logctl.admin.sharing.topics import STATE_TOPIC
 from logctl.client.deadline import Deadline
 
 if TYPE_CHECKING:
-    from logctl.admin.unfinished.stopped_work import StoppedWork
+    from logctl.admin.team.stopped_work import StoppedWork
 
 _ALL_TOPICS_EVERY_S: Final = 300.0
 
@@ -32,7 +32,7 @@ class UnfinishedWorkReader:
         """Raises LogctlError."""
         abandoned = []
         if STATE_TOPIC in view.topics:
-            from logctl.admin.unfinished.stopped_work import abandoned_work
+            from logctl.admin.team.stopped_work import abandoned_work
 
             abandoned = abandoned_work(session)
         causes = list(map(abandoned_cause, abandoned))
@@ -52,7 +52,7 @@ class UnfinishedWorkReader:
         self._closed = [topic.name for topic in topics]
         if not topics:
             return []
-        from logctl.admin.changes.team.cluster_plans import cluster_plans
+        from logctl.admin.journal.cluster_plans import cluster_plans
 
         plans = cluster_plans(session.cluster)
         topics = closed_topics(session.cluster, self._closed, session.deadline)  # a plan may have ended meanwhile

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from logctl.admin.health.causes.model import Cause, cause, start_remedy
+from logctl.admin.listings.wording import listed
 from logctl.admin.nodes.cluster_view import ClusterView, log_dir_paths
-from logctl.admin.wording import listed
 from logctl.client.connection.link import Address
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.node_description import LocalNode

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from logctl.admin.changes.operation import Step
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import SavedTopic, extents_of

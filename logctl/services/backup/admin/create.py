@@ -20,7 +20,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
 from logctl.client.names import TEAM_TOPICS, is_internal, no_match

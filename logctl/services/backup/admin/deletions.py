@@ -20,6 +20,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import listed
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
@@ -30,7 +31,6 @@ from logctl.admin.restoring.closing import (
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
-from logctl.admin.wording import listed
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.deadline import Deadline
 from logctl.client.names import TEAM_TOPICS

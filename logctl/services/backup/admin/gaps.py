@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import now_ms

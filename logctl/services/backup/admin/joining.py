@@ -13,8 +13,8 @@ from typing import Final, NamedTuple, NoReturn
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.target import batch_settings
-from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.producing.lanes import record_bytes
 from logctl.common.errors import Declined, OperationFailed

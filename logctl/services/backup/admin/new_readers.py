@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.rules import Filter, Rule, entry_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.connection.link import NotOffered
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.security.acl_index import AclIndex

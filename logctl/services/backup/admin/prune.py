@@ -13,7 +13,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups

@@ -9,7 +9,7 @@ from operator import itemgetter
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint

@@ -8,9 +8,9 @@ from typing import Final
 from logctl.admin.changes.events import Event
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.guard import Protection
 from logctl.admin.topics.changes import DeleteTopicArguments, delete
-from logctl.admin.wording import counted
 from logctl.client.admin.partitions import delete_records
 from logctl.client.admin.topics import create_partitions
 from logctl.client.deadline import wait_for

@@ -8,14 +8,14 @@ from typing import Final, NamedTuple
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
+from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
-from logctl.admin.wording import counted, listed
 from logctl.client.positions import parse_time_ms
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches

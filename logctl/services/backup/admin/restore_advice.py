@@ -10,7 +10,7 @@ from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.positions import Range
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.admin.restore_target import is_unfinished

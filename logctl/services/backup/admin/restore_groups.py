@@ -7,8 +7,8 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.registry import find
-from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.unread_records import GroupPositions
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.group_states import has_members, listed_groups, named_groups
 from logctl.client.admin.groups import GroupOverview

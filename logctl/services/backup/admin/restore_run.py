@@ -23,6 +23,7 @@ from logctl.admin.configs.changes import change_settings, config_arguments
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.closing import places_of
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import KEPT_SETTINGS
@@ -34,7 +35,6 @@ from logctl.admin.restoring.target import (
 )
 from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.topics.delete_records import TrimArguments, trim
-from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import wait_for
 from logctl.common.errors import Declined, LogctlError, OperationFailed

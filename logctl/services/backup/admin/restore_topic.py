@@ -14,6 +14,7 @@ from logctl.admin.configs.changes import alter_settings
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text, time_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.guard import Protection, choose_protection
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.admin.restoring.target import (
@@ -22,7 +23,6 @@ from logctl.admin.restoring.target import (
     timestamp_settings_among,
 )
 from logctl.admin.topics.changes import CreateTopicArguments, create
-from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles

@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.system.folders import state_home
 from logctl.common.system.private_folders import make_private_folder

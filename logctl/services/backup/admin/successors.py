@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import Point, SavedTopic, extents_of
 from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes, whole_topic

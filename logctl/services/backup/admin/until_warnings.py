@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import time_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.batches import PlainBatch
-from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.saved_records import saved_batches

@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, note, notes_only
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors
 

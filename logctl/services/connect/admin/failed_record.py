@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection, group_names
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.health.causes.model import RecordPosition
 from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline

@@ -12,8 +12,8 @@ from logctl.admin.health.causes.evidence import Unexplained
 from logctl.admin.health.causes.hooks import HealthReader
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.cluster_view import ClusterView
-from logctl.admin.wording import counted
 from logctl.services.connect.plugin import CONNECT
 
 if TYPE_CHECKING:

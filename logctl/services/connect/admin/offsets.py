@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailure, Unreachable, UsageError
 from logctl.common.files import json_text

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN, Secret, fits_mask
 from logctl.services.connect.admin.definitions import ConnectorDefinition

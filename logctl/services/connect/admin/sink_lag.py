@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from logctl.admin.groups.groups import GroupSelection, group_names
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.connect.admin.rest import ConnectApi

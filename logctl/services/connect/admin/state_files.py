@@ -12,12 +12,12 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.documents import Value
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import listed
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import undeclared_names
 from logctl.admin.state.plan import ServiceOperations
-from logctl.admin.wording import listed
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin.definitions import ConnectorDefinition, definition_from
 from logctl.services.connect.admin.operations import ApplyConnectors, DeleteConnectors

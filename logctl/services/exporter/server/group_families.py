@@ -8,9 +8,9 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.listing import waits_without_offset_s
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.model import JudgedGroup
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
+from logctl.admin.lag.listing import waits_without_offset_s
+from logctl.admin.lag.model import JudgedGroup
 from logctl.client.admin.group_kinds import Group
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines

@@ -22,17 +22,17 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.declared import allowed_delays
-from logctl.admin.groups.lag.measure import AgePrecision, GroupLag
-from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.monitor import LagMonitor
-from logctl.admin.groups.lag.probes import ClusterProbes
-from logctl.admin.groups.lag.reading import with_losses_checked
+from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
+from logctl.admin.groups.lag_reading import with_losses_checked
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.health.causes.mutes import Mute, batch_jobs_in, mutes_at
 from logctl.admin.health.causes.retention import read_retention
+from logctl.admin.journal.team_topics import STATE_TOPIC, discover_in, team_topics
+from logctl.admin.lag.declared import allowed_delays
+from logctl.admin.lag.model import JudgedGroup
+from logctl.admin.lag.monitor import LagMonitor
+from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.nodes.cluster_view import unanswered
-from logctl.admin.sharing.topics import STATE_TOPIC, discover_in, team_topics
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms

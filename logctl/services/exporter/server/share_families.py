@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from logctl.admin.groups.dead_letters import DeadLetterTopic
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag_figures import GroupLag
 from logctl.admin.groups.share_listing import group_figures
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.client.admin.group_kinds import STREAMS, Group

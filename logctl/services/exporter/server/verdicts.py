@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.whole_topics import is_unstarted
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.health.causes.expiry import expiry_threats
+from logctl.admin.lag.model import JudgedGroup
 from logctl.common.metrics.exposition import Family
 from logctl.services.exporter.model.names import family
 

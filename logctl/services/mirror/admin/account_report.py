@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.services.mirror.admin.account_listing import AccountCounts, AccountSummary, ListedAccount, ListedAccountItem
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount

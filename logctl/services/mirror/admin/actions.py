@@ -11,7 +11,7 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction, explained
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.admin.offsets import Failures
 from logctl.client.admin.share_positions import read_offsets
 from logctl.client.deadline import Deadline, now_ms, wait_until

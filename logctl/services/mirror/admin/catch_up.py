@@ -7,8 +7,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.events import Progressed
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_states import named_groups
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition

@@ -19,8 +19,8 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.records.sample import Span, glance
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms

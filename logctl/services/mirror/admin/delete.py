@@ -13,8 +13,8 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups import changes as group_changes
+from logctl.admin.listings.wording import listed
 from logctl.admin.topics import changes as topic_changes
-from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed

@@ -10,8 +10,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.topics.tier_status import remote_parts
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.group_states import has_members, listed_groups
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.admin.partition_offsets import edges

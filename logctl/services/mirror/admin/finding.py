@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import FrontEnd, Session, session_with
 from logctl.admin.contexts.target import mirror_side, resolve_connection
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -8,8 +8,8 @@ from collections.abc import Collection, Iterator, Mapping
 from logctl.admin.changes.operation import Plan
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.configs import SET, Entity, alter_configs
 from logctl.client.admin.group_kinds import SHARE, STREAMS
 from logctl.client.admin.group_states import named_groups

@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
-from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_states import group_states
 from logctl.client.admin.offsets import fetch_offsets, pending_offsets
 from logctl.client.deadline import Deadline, now_ms

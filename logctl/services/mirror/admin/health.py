@@ -18,8 +18,8 @@ from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.services import START_MS, starting_finding
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.nodes.cluster_view import ClusterView
-from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster

@@ -13,7 +13,7 @@ from logctl.admin.changes.snapshot import merged, observe
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.effects import ENFORCED_BEFORE
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -10,7 +10,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.deadline import now_ms
 from logctl.client.names import or_near
 from logctl.common.errors import OperationFailed, UsageError

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline, now_ms

@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import listed
 from logctl.admin.records.schemas import compile_codec
-from logctl.admin.wording import listed
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges

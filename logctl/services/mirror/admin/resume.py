@@ -13,9 +13,9 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.dashed_names import refuse_dashed, undashed
-from logctl.admin.topics.partitions import parse_places, place_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
+from logctl.admin.partitions.dashed_names import refuse_dashed, undashed
+from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition

@@ -9,10 +9,10 @@ from typing import Any, Final
 from logctl.admin.acls.rules import rule_of
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
-from logctl.admin.consequences.readers import GroupPositions
-from logctl.admin.consequences.retention import deletion_by_limits
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted, listed
+from logctl.admin.effects.retention import deletion_by_limits
+from logctl.admin.groups.unread_records import GroupPositions
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.admin.configs import HELD_RETENTION, topic_settings
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import now_ms

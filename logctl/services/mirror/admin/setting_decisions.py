@@ -11,7 +11,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference, missing_delete_warnings
 from logctl.services.mirror.model.selection import is_selected

@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

@@ -13,8 +13,8 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.streams_ownership import GroupEvidence, Ownership, role_of
-from logctl.admin.wording import listed
+from logctl.admin.groups.streams_ownership import GroupEvidence, Ownership, role_of
+from logctl.admin.listings.wording import listed
 from logctl.client.admin.group_states import group_states
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

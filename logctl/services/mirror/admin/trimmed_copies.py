@@ -10,7 +10,7 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.mirror.model.names import mirror_names
 

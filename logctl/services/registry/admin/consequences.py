@@ -9,7 +9,7 @@ from logctl.admin.changes.consequence import Consequence, note, notes_only, warn
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, MODE, guarantees, settings_resource
 from logctl.services.registry.admin.subjects import LIVE

@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.schemas.registry_client import (
     IMPORT,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.common.patterns import matching, report_listed
 from logctl.schemas.registry_client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, context_of

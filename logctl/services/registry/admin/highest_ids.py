@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import (
     RegisteredVersion,

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.changes.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted, listed
+from logctl.admin.journal.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
+from logctl.admin.journal.journal import Journal
+from logctl.admin.listings.wording import counted, listed
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import (

@@ -17,7 +17,7 @@ from logctl.admin.changes.events import Event, Outcomes, Progressed, RunningActi
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, PartialFailure, StalePlan
 from logctl.schemas.registry_client import IMPORT, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of

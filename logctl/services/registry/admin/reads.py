@@ -8,7 +8,7 @@ from functools import partial
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
 from logctl.common.patterns import EVERYTHING, matches, report_listed

@@ -19,12 +19,12 @@ from logctl.admin.changes.documents import Value
 from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import listed
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import undeclared_names
 from logctl.admin.state.plan import ServiceOperations
-from logctl.admin.wording import listed
 from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.registry_client import (

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.names import near_names
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed
 from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient

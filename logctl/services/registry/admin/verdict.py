@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities

@@ -19,8 +19,8 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.key_placement import placement_warning
-from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.producing.partitioner import DEFAULT_PARTITIONER
 from logctl.client.producing.producer import ProduceOptions, Producer

@@ -22,8 +22,8 @@ from typing import Final
 import duckdb
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.masks import MASK
-from logctl.admin.wording import counted
 from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges

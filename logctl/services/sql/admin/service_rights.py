@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.acls.acls import GrantCheck
 from logctl.admin.acls.rules import Filter, Rule
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
 SERVICE_USER: Final = "logctl-sql"

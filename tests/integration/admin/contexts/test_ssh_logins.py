@@ -20,9 +20,9 @@ from support.ports import free_port
 from support.waiting import wait_until
 
 from logctl.admin.contexts.contexts import Context
+from logctl.admin.contexts.known_hosts import HostKeyChanged, HostKeyUnknown
 from logctl.admin.contexts.routes import open_route
-from logctl.admin.contexts.ssh.known_hosts import HostKeyChanged, HostKeyUnknown
-from logctl.admin.contexts.ssh.tunnel import close_tunnels
+from logctl.admin.contexts.ssh_tunnel import close_tunnels
 from logctl.admin.contexts.target import refuse_to_ask
 from logctl.common.errors import AccessDenied, Unreachable, UsageError
 from logctl.security.route import TunnelDown
@@ -81,7 +81,7 @@ def each_client(request, server, monkeypatch):
     if request.param == "paramiko alone":
         monkeypatch.setenv("PATH", "")
     elif request.param != "openssh":
-        monkeypatch.setattr("logctl.admin.contexts.ssh.openssh_login.HAS_UNIX_SOCKETS", False)
+        monkeypatch.setattr("logctl.admin.contexts.openssh_login.HAS_UNIX_SOCKETS", False)
 
 
 def log_in(ask=refuse_to_ask, timeout_s=30, **fields):
@@ -251,7 +251,7 @@ def test_a_slow_login_is_shown_and_awaited(configure, monkeypatch, capsys, text,
         wait_until(printed.exists, "the proxy's output")
         return next(seconds)
 
-    monkeypatch.setattr("logctl.admin.contexts.ssh.openssh_login.time", SimpleNamespace(monotonic=clock))
+    monkeypatch.setattr("logctl.admin.contexts.openssh_login.time", SimpleNamespace(monotonic=clock))
     monkeypatch.setattr(os, "isatty", lambda descriptor: on_terminal)
     configure(f"{text}\nProxyCommand sh -c 'echo Open the browser >&2; cat >{printed}; true'")
     with pytest.raises(Unreachable, match=f"no answer within {limit_s} s"):

@@ -19,7 +19,7 @@ from support.dashboard import dashboard
 from support.ports import free_port
 from support.waiting import wait_until
 
-from logctl.admin.contexts.ssh.tunnel import close_tunnels
+from logctl.admin.contexts.ssh_tunnel import close_tunnels
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -154,8 +154,8 @@ def test_a_tunnel_with_a_jump_host_is_opened_again_without_asking_for_the_passph
 
 @pytest.mark.parametrize("has_master", [True, False])
 def test_a_silent_connection_is_replaced(site, monkeypatch, has_master):
-    monkeypatch.setattr("logctl.admin.contexts.ssh.connection.SILENCE_S", 2)
-    monkeypatch.setattr("logctl.admin.contexts.ssh.openssh_login.HAS_UNIX_SOCKETS", has_master)
+    monkeypatch.setattr("logctl.admin.contexts.ssh_connection.SILENCE_S", 2)
+    monkeypatch.setattr("logctl.admin.contexts.openssh_login.HAS_UNIX_SOCKETS", has_master)
     site.add_context("--ssh bastion")
     with resolve_connection(ClusterTarget()).client() as client:
         cluster, before = Cluster(client), site.bastion.login_count

@@ -12,8 +12,8 @@ from support.clusters.node import running_node
 from support.fixtures.playbooks import PlaybookShell
 from support.killed_commands import Kill
 
-from logctl.admin.changes.cluster_lock import only_run_on
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.cluster_lock import only_run_on
 from logctl.admin.playbooks.group_lock import held_by_group
 from logctl.common.errors import Declined
 

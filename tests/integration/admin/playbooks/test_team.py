@@ -14,10 +14,10 @@ from support.killed_commands import Kill, KillableCommands
 from support.team import Operator, share, team_table
 
 from logctl import api
-from logctl.admin.changes.team import lease_wait
-from logctl.admin.changes.team.playbook_entries import parameters_digest, text_digest
+from logctl.admin.journal import lease_wait
+from logctl.admin.journal.playbook_entries import parameters_digest, text_digest
+from logctl.admin.journal.team_topics import HISTORY, OPEN_WORK
 from logctl.admin.playbooks.runs import PlaybookStepRecord
-from logctl.admin.sharing.topics import HISTORY, OPEN_WORK
 from logctl.common.errors import StalePlan
 
 PARAMETERS = "parameters: {app: {type: topic, description: A user and a topic.}}\n"

@@ -18,10 +18,10 @@ from support.killed_commands import KillableCommands
 from support.ports import free_ports_in_a_row
 from support.waiting import wait_until
 
-from logctl.admin.changes.cluster_lock import only_restart_on
-from logctl.admin.changes.history import JournalledPlan, read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.cluster_lock import only_restart_on
+from logctl.admin.journal.history import JournalledPlan, read_history
+from logctl.admin.journal.journal import Journal
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.model import values_of
 from logctl.common.node_description import DESCRIPTION

@@ -18,9 +18,9 @@ from support.command_runner import run_command
 from support.killed_commands import Kill, KillableCommands
 from support.ports import free_port
 
-from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.contexts import path
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.journal.journal import Journal
 from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.file_edits import edit_settings, settings_in
 from logctl.admin.remote.node_files import EngineFlags, unit_text

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from logctl.admin.contexts.ssh.known_hosts import HostKey, HostKeyChanged, HostKeyUnknown, KnownHosts
+from logctl.admin.contexts.known_hosts import HostKey, HostKeyChanged, HostKeyUnknown, KnownHosts
 from logctl.common.errors import OperationFailed, UsageError
 
 KEY = HostKey("ssh-ed25519", b"\0\0\0\x0bssh-ed25519\0\0\0 " + b"k" * 32)

@@ -13,7 +13,7 @@ from support.clusters.ssh_server import SUDO, SshServer, make_key
 from support.waiting import wait_until
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.contexts.ssh.known_hosts import KnownHosts
+from logctl.admin.contexts.known_hosts import KnownHosts
 from logctl.admin.contexts.target import refuse_to_ask
 from logctl.admin.remote.events import RemoteDone, RemoteFailed, RemoteOutput, RemoteProgress
 from logctl.admin.remote.nodes import RemoteNodes

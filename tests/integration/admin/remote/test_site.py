@@ -19,9 +19,9 @@ from support.command_runner import run_command
 from support.manual import Shell, blocks
 from support.waiting import wait_until
 
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.contexts import path
+from logctl.admin.journal.history import read_history
+from logctl.admin.journal.journal import Journal
 from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS
 from logctl.admin.remote.site_security import SiteSecurity

@@ -10,7 +10,7 @@ from support.clusters.ssh_server import SshServer, make_key
 
 from logctl.admin.contexts.contexts import path
 from logctl.admin.contexts.inventory import RemoteHost, inventory, jump_host
-from logctl.admin.contexts.ssh.known_hosts import KnownHosts
+from logctl.admin.contexts.known_hosts import KnownHosts
 from logctl.admin.contexts.target import refuse_to_ask
 from logctl.admin.remote.events import RemoteDone
 from logctl.admin.remote.nodes import RemoteNodes

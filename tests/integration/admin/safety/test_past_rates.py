@@ -7,9 +7,9 @@ import pytest
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.moves import facts
+from logctl.admin.moves import past_traffic as traffic
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.reassign import Reassign
-from logctl.admin.usage import traffic
 from logctl.client.deadline import now_ms
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]

@@ -8,9 +8,9 @@ from support.change_laws.operator import Crash
 from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.lease import leased
+from logctl.admin.journal.team_topics import LEASE_PREFIX
 from logctl.admin.runner import plan_or_continue
-from logctl.admin.sharing.lease import leased
-from logctl.admin.sharing.topics import LEASE_PREFIX
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.consuming.group_member import GroupOccupied, ask_coordinator, leave_request
 from logctl.client.coordinators import Coordinators, GroupMetadata

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.growth.group_starts import GroupStarter, TopicGrowth
+from logctl.admin.topics.group_starts import GroupStarter, TopicGrowth
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 

@@ -6,7 +6,7 @@ import pytest
 from support.change_laws.operator import Crash
 from support.sessions import session_of
 
-from logctl.admin.consequences.readers import GroupPositions
+from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.topics import trim_policy
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline

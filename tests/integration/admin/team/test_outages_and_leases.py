@@ -11,10 +11,10 @@ from support.clusters.local_cluster import several_up
 from support.team import Operator, share, team_table
 from support.waiting import wait_until
 
-from logctl.admin.changes.team import lease_wait
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.sharing.lease import leased
-from logctl.admin.sharing.topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
+from logctl.admin.journal import lease_wait
+from logctl.admin.journal.lease import leased
+from logctl.admin.journal.team_topics import JOURNAL_TOPIC, LEASE_PREFIX, OPEN_WORK, STATE_TOPIC
 from logctl.client.admin.partitions import alter_reassignments
 from logctl.local.local_nodes import nodes_in
 

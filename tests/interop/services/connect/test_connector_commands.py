@@ -14,9 +14,9 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.waiting import wait_until
 
-from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.journal import Journal
 from logctl.admin.runner import Confirmation
 from logctl.cli.completion.complete import answer
 from logctl.tui.forms.tasks import ChangeTask

@@ -8,7 +8,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, ShareState
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag, ShareState
 from logctl.admin.timeline.group_log import LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import CONSUMER, NOWHERE, SHARE, Group, Member
 from logctl.client.admin.share_windows import GivenUp

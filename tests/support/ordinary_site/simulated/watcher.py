@@ -12,12 +12,12 @@ from support.ordinary_site.simulated.application import GROUP, TOPIC, Applicatio
 from support.ordinary_site.simulated.stories import FAULT
 
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.monitor import LagMonitor
-from logctl.admin.groups.lag.probes import past_times_ms
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
+from logctl.admin.lag.model import JudgedGroup
+from logctl.admin.lag.monitor import LagMonitor
+from logctl.admin.lag.probes import past_times_ms
 from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.client.admin.group_kinds import SHARE

@@ -22,12 +22,12 @@ from logctl.admin.changes.events import (
     Verified,
 )
 from logctl.admin.changes.executor import execute, validate
-from logctl.admin.changes.history import read_history
-from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.state_check import Remaining
 from logctl.admin.health import checks
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.journal.history import read_history
+from logctl.admin.journal.journal import Invocation, Journal
 from logctl.admin.runner import run_health_checks
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline

@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.changes.preview import warning_sentences
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.gates import blocked_writes
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Account

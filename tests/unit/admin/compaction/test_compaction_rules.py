@@ -8,12 +8,12 @@ from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 
 from logctl.admin.changes.events import Remains
-from logctl.admin.changes.history import DONE
 from logctl.admin.compaction import cleaner_settings, compaction, superseded
 from logctl.admin.compaction.cleaner_settings import TEMPORARY, CloseTriggers, OpenTrigger, RestoreCleaning
 from logctl.admin.compaction.compaction import CompactedReplica, CompactNow, TriggerCompaction
 from logctl.admin.compaction.segment_roll import MarkerWriter
 from logctl.admin.compaction.superseded import KeySearch
+from logctl.admin.journal.history import DONE
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range

@@ -6,11 +6,12 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
+from logctl.admin.groups import age_search as estimates
+from logctl.admin.groups import lag_ages as ages
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import ages, estimates
-from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN, group_item
-from logctl.admin.groups.lag.measure import AgePrecision, GroupLag, PartitionLag
-from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag_figures import AgePrecision, GroupLag, PartitionLag
+from logctl.admin.lag.listing import TIME_LAG_COLUMN, group_item
+from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.client.admin.group_kinds import Group, Member
 from logctl.client.connection.client import Client, parse_addresses

@@ -10,8 +10,8 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster, topic_id
 
 from logctl.admin.groups.groups import GroupSelection, describe_groups, list_groups
-from logctl.admin.groups.lag.measure import AgePrecision
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_figures import AgePrecision
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.offset_expiry import OffsetExpiry, expiry_in
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import NOWHERE, Group

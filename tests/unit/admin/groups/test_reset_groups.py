@@ -2,10 +2,10 @@
 
 import pytest
 
-from logctl.admin.groups.lag.history import GroupHistory
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.replay import GroupPast, replayed
-from logctl.admin.groups.lag.rules import GroupRules, LagLimits
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
+from logctl.admin.lag.history import GroupHistory
+from logctl.admin.lag.replay import GroupPast, replayed
+from logctl.admin.lag.rules import GroupRules, LagLimits
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group
 

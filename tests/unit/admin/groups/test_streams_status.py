@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import ClusterTarget
-from logctl.admin.groups.lag import reading as lags
-from logctl.admin.groups.lag.listing import group_item
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.model import LagModel
+from logctl.admin.groups import lag_reading as lags
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import statuses_of
+from logctl.admin.groups.unread_records import GroupPositions
+from logctl.admin.lag.listing import group_item
+from logctl.admin.lag.model import LagModel
 from logctl.cli.shell.session import connected
 from logctl.client.admin.group_kinds import NOWHERE, STREAMS, Group, Member
 from logctl.wire.messages import streams_group_describe as wire

@@ -9,10 +9,10 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 
-from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.changes.state_check import remaining
-from logctl.admin.changes.undo import UndoPlan
+from logctl.admin.journal.history import JournalledPlan
+from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import held_by
 from logctl.admin.moves.leftovers import UNCLAIMED

@@ -2,8 +2,8 @@
 
 import pytest
 
-from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.moves.owned_throttles import ThrottleClaim

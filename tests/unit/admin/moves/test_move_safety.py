@@ -6,9 +6,9 @@ from unittest.mock import Mock
 import pytest
 from support.fakes import move_snapshots
 
-from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.moves import auto_throttle, gates, leftovers, wave_run
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.held import HeldPartition
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas

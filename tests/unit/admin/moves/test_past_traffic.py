@@ -7,7 +7,7 @@ import pytest
 
 from logctl.admin.changes.consequence import BROKER_CHART, note
 from logctl.admin.changes.preview import consequence_lines, lines_text
-from logctl.admin.usage import traffic
+from logctl.admin.moves import past_traffic as traffic
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 from logctl.client.deadline import Deadline
 

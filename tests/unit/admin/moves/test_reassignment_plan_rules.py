@@ -8,10 +8,9 @@ from support.fakes.assessed import assessed
 from support.fakes.fixed_results import fix_results, offline_session
 from support.fakes.move_snapshots import A0, A1, B0, claim, gated, snapshot
 
-from logctl.admin.balance.waves import ReplicaMove
-from logctl.admin.changes.history import DONE, FAILED, INTERRUPTED, UNKNOWN
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.topic_transition import TopicState, TopicTransition
+from logctl.admin.journal.history import DONE, FAILED, INTERRUPTED, UNKNOWN
 from logctl.admin.moves import (
     consequences,
     continuation,
@@ -22,6 +21,7 @@ from logctl.admin.moves import (
     reassign,
     undo_throttle,
 )
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.cancel import CancelMoves
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.leader_transfer import TransferLeader

@@ -7,10 +7,9 @@ import pytest
 from support.fakes.fixed_results import fix_results, offline_session
 from support.fakes.move_snapshots import A0, A1, B0, claim, snapshot
 
-from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.automatic_rates import is_automatic
-from logctl.admin.changes.history import DONE, FAILED
 from logctl.admin.changes.snapshot import Partition
+from logctl.admin.journal.history import DONE, FAILED
 from logctl.admin.moves import (
     cancel,
     leftovers,
@@ -22,6 +21,7 @@ from logctl.admin.moves import (
     wave_run,
 )
 from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.leftovers import OpenClaim
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, Throttles
 from logctl.client.admin.configs import ALL_BROKERS, Entity

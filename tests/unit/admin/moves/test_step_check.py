@@ -6,7 +6,7 @@ from support.fakes.move_snapshots import gated, snapshot
 from logctl.admin.changes.hidden_topics import HiddenTopics
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.registry import find
-from logctl.admin.changes.team import shared_actions
+from logctl.admin.journal import shared_actions
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.common.errors import AccessDenied, Declined
 

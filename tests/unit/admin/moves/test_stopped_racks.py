@@ -5,10 +5,10 @@ import random
 import pytest
 from support.fakes.move_snapshots import gated
 
-from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
-from logctl.admin.balance.planner import balance
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
+from logctl.admin.moves.balance.layout import BalanceGoal, PlacedPartition
+from logctl.admin.moves.balance.planner import balance
 from logctl.admin.moves.facts import DISKS
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of_plan

@@ -8,16 +8,16 @@ from itertools import combinations, product
 
 import pytest
 
-from logctl.admin.balance.evenness import gaps_of
-from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.consequence import Severity
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
+from logctl.admin.moves.balance.evenness import gaps_of
+from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.facts import MIN_ISR, MoveFacts
 from logctl.admin.moves.grid import GridMove, replica_grid
 from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.outlook import of_disks, of_placement
-from logctl.admin.topics.dashed_names import undashed
+from logctl.admin.partitions.dashed_names import undashed
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.team.playbook_entries import admitted_run_entry, published_key, published_run_entry
+from logctl.admin.journal.journal import Journal
+from logctl.admin.journal.playbook_entries import admitted_run_entry, published_key, published_run_entry
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.launch import recorded_values
 from logctl.admin.playbooks.listings import run_item

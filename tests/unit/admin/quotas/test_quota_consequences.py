@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import random
 
-from logctl.admin.consequences.quotas import quota_rows
+from logctl.admin.quotas.consequences import quota_rows
 from logctl.admin.quotas.explanations import explain
 from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.security.quotas import client

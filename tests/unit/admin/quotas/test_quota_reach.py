@@ -6,8 +6,8 @@ import pytest
 
 from logctl.admin.acls.access_settings import lacks_logins
 from logctl.admin.changes.consequence import Severity
-from logctl.admin.clients.survey import ClientSurvey, SeenClient
-from logctl.admin.consequences.quota_reach import CONSUME_RATE, QuotaReach, oversized_batches
+from logctl.admin.quotas.client_survey import ClientSurvey, SeenClient
+from logctl.admin.quotas.quota_reach import CONSUME_RATE, QuotaReach, oversized_batches
 from logctl.admin.quotas.quotas import Subject
 
 APP, ANN = Subject((("client-id", "app"),)), Subject((("user", "ann"),))

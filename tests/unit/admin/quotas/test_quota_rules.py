@@ -8,11 +8,12 @@ from support.fakes.fixed_results import fix_results
 
 from logctl.admin.changes.operation import Risk, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.clients.survey import ClientSurvey, SeenClient
-from logctl.admin.consequences import quota_check, quotas
-from logctl.admin.consequences.quota_reach import CONSUME_RATE as READ
-from logctl.admin.consequences.quota_reach import PRODUCE_RATE as WRITE
-from logctl.admin.consequences.quota_reach import QuotaReach, oversized_batches
+from logctl.admin.quotas import consequences as quotas
+from logctl.admin.quotas import quota_check
+from logctl.admin.quotas.client_survey import ClientSurvey, SeenClient
+from logctl.admin.quotas.quota_reach import CONSUME_RATE as READ
+from logctl.admin.quotas.quota_reach import PRODUCE_RATE as WRITE
+from logctl.admin.quotas.quota_reach import QuotaReach, oversized_batches
 from logctl.admin.quotas.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject, parse_limit, parts_of
 from logctl.common.errors import UsageError
 

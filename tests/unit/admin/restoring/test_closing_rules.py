@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.history import JournalledPlan, StepRecord
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.closed_topics import ClosedTopic, closed_topic_cause
 from logctl.admin.health.causes.remedy_flags import with_target_flags
+from logctl.admin.journal.history import JournalledPlan, StepRecord
 from logctl.admin.restoring.denials import other_writers, temporary_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.common.errors import Unsupported

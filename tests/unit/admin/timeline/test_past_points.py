@@ -4,12 +4,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from logctl.admin.listings.period import Period, parse_period
 from logctl.admin.records.sample import Span
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.past_commits import fill_quiet_partitions, position_at
 from logctl.admin.timeline.past_ends import Probe, SearchedPartition
 from logctl.admin.timeline.past_markers import skip_markers
-from logctl.admin.timeline.period import Period, parse_period
 from logctl.admin.timeline.points import history_of
 from logctl.admin.timeline.views import history_view
 from logctl.cli.shell.output import Format, Layout, lay_out
@@ -155,7 +155,7 @@ def test_a_stop_before_the_period_is_marked(capsys):
 
 
 def test_a_time_of_day_is_its_latest_occurrence(monkeypatch):
-    monkeypatch.setattr("logctl.admin.timeline.period.now_ms", lambda: 25 * 60 * MINUTE)
+    monkeypatch.setattr("logctl.admin.listings.period.now_ms", lambda: 25 * 60 * MINUTE)
     assert parse_period("23:50", "00:10:00", None) == Period(20 * MINUTE, 1450 * MINUTE)
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.changes.history import JournalledPlan
+from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.timeline.changes import group_filter, related_changes
 from logctl.admin.timeline.group_log import GroupLog, MemberChange
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition, faults, parse_place, parse_places
+from logctl.admin.partitions.partitions import FILTERS, STILL, ObservedPartition, faults, parse_place, parse_places
 from logctl.client.routing import PartitionReassignment
 from logctl.common.errors import UsageError
 

@@ -13,12 +13,12 @@ from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, SnapshotRequest, merged
 from logctl.admin.configs.changes import Append, ChangeSettings, Subtract
 from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes
-from logctl.admin.consequences import elections, topics
+from logctl.admin.effects import elections, topics
+from logctl.admin.partitions.elections import Elect, ElectionType
 from logctl.admin.topics import changes, min_isr, recreation, repeated_creation, tier_metadata
 from logctl.admin.topics.alter import AlterTopic
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.delete_records import Trim, cut_of
-from logctl.admin.topics.elections import Elect, ElectionType
 from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.topics.trim_policy import CompactedTopic
 from logctl.client.admin.configs import ALL_BROKERS, Entity, Layer

@@ -14,10 +14,10 @@ from support.sessions import session_of
 from logctl.admin.changes.events import ItemDone, ItemFailed, Verified
 from logctl.admin.changes.executor import execute
 from logctl.admin.changes.snapshot import Resource, observe
+from logctl.admin.partitions.elections import Elect, ElectionType, elect
 from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.delete_records import Trim, trim, trim_before
-from logctl.admin.topics.elections import Elect, ElectionType, elect
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection, describe_topics, pages
 from logctl.client.admin.log_dirs import describe_log_dirs

@@ -11,11 +11,11 @@ from support.fakes.scripted_logs import ScriptedLogs
 from support.sessions import session_of
 
 from logctl.admin.changes.snapshot import observe
-from logctl.admin.groups.lag.measure import PartitionLag
-from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.health.causes.evidence import Backlog
 from logctl.admin.health.checks import find, judge
 from logctl.admin.health.findings import verdict
+from logctl.admin.lag.verdict import LagVerdict
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.admin.transactions.producers import find_hanging
 from logctl.admin.transactions.transactions import AbortHanging

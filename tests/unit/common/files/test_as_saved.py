@@ -10,9 +10,9 @@ import pytest
 
 from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.groups.reset_files import read_positions
+from logctl.admin.partitions.elections import read_places
 from logctl.admin.state.files import load_state, read_acls
 from logctl.admin.topics.delete_records import read_cuts
-from logctl.admin.topics.elections import read_places
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text
 from logctl.engine.config.config_file import read_config

@@ -11,7 +11,7 @@ from support.command_runner import run_command
 from support.ports import free_port
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.wording import counted, listed
+from logctl.admin.listings.wording import counted, listed
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import Cancelled, LogctlError

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges

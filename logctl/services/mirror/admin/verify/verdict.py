@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final, get_args
 
 from logctl.admin.listings.listing import ReadOutcome
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.services.mirror.admin.verify.listing import CopyVerdict, VerifiedCopy
 from logctl.services.mirror.model.account import AccountKind, SourceAccount
 

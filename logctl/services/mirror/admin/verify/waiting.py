@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

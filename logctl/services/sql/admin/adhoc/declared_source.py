@@ -8,8 +8,8 @@ from functools import cached_property
 import duckdb
 import numpy as np
 
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.masks import MASK
-from logctl.admin.wording import counted
 from logctl.services.sql.admin.adhoc.pull import chunks_with_keys, wanted_keys
 from logctl.services.sql.admin.adhoc.reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
 from logctl.services.sql.admin.adhoc.topic_source import (

@@ -9,8 +9,8 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted, listed
 from logctl.admin.topics.changes import DeleteTopics
-from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlOptions

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple, cast
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.topics.changes import CreateTopic
-from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.description import Support, description_of
 from logctl.client.names import MisspelledTopic, check_name

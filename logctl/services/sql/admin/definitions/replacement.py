@@ -13,7 +13,7 @@ from copy import deepcopy
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.plans import edit_plan, stop_plans

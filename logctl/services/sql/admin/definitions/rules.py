@@ -10,7 +10,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.names import near_names
 from logctl.common.errors import NotFound, OperationFailed, StalePlan
 from logctl.services.sql.model.continuous.plan import SqlRelation

@@ -14,9 +14,9 @@ import duckdb
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import counted
 from logctl.admin.records.masks import MASK
 from logctl.admin.topics.changes import CreateTopic
-from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import now_ms
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, Unreachable

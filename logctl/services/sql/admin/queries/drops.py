@@ -6,7 +6,7 @@ import json
 from typing import Final
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.services.sql.model.status import QueryStatus
 
 RECENT_DROP_MS: Final = 300_000

@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.client.admin.offsets import stable_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges

@@ -24,7 +24,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import listed
+from logctl.admin.listings.wording import listed
 from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.wording import counted
+from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed

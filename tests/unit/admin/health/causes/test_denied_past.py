@@ -4,10 +4,10 @@ from contextlib import nullcontext
 
 import pytest
 
-from logctl.admin.groups.lag.measure import PartitionLag
-from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.health.causes import backlogs
 from logctl.admin.health.causes.evidence import Backlog
+from logctl.admin.lag.verdict import LagVerdict
 from logctl.common.errors import AccessDenied
 
 READ, DESCRIBE, UNREPORTED = 1 << 3, 1 << 8, -(1 << 31)

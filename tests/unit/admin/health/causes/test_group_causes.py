@@ -21,8 +21,7 @@ from support.fakes.cluster_views import (
 )
 
 from logctl.admin.groups.dead_letters import DeadLetterTopic
-from logctl.admin.groups.lag.alerts import worst_first
-from logctl.admin.groups.lag.measure import GroupLag, ShareState
+from logctl.admin.groups.lag_figures import GroupLag, ShareState
 from logctl.admin.groups.offset_expiry import OffsetExpiry
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.health.causes.backlogs import UnassignedGroups, backlogs_of
@@ -35,6 +34,7 @@ from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
+from logctl.admin.lag.alerts import worst_first
 from logctl.client.admin.group_kinds import NOWHERE, Group
 from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 from logctl.common.errors import DeadlineExceeded

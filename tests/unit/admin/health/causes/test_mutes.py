@@ -4,7 +4,7 @@ import pytest
 from support.fakes.cluster_views import SOUND, WITHOUT_2, causes, topic
 
 from logctl.admin.health.causes.mutes import Mute, mutes_at, mutes_for
-from logctl.admin.sharing.topics import discover_in
+from logctl.admin.journal.team_topics import discover_in
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import OperationFailed
 

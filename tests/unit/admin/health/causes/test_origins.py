@@ -6,13 +6,13 @@ from itertools import accumulate
 import pytest
 from support.fakes.cluster_views import NOW_MS, backlog, causes, commands
 
-from logctl.admin.changes.history import DONE, JournalledPlan, StepRecord
-from logctl.admin.groups.lag.quotas import ReachedQuota
 from logctl.admin.health.causes.emergency_limits import _journalled
 from logctl.admin.health.causes.evidence import Onset
 from logctl.admin.health.causes.made_changes import carries_out, made_change
 from logctl.admin.health.causes.model import change_remedy, undo_remedy
 from logctl.admin.health.causes.onsets import OnsetReader, onset_of
+from logctl.admin.journal.history import DONE, JournalledPlan, StepRecord
+from logctl.admin.lag.quotas import ReachedQuota
 from logctl.admin.listings.units import iso_time
 from logctl.admin.quotas.quotas import Subject
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline

@@ -1,1 +1,0 @@
-"""The clients of a cluster: who writes and reads how much, and who is throttled."""

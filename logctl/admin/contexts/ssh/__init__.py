@@ -1,1 +1,0 @@
-"""SSH connections: host keys, login keys, and the tunnel of a context."""

@@ -1,0 +1,180 @@
+"""What compaction can remove now, what it must leave, and which groups will miss tombstones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.topic_transition import net_transitions
+from logctl.admin.compaction.cleaner_settings import partitions_text
+from logctl.admin.compaction.compaction import compaction_status
+from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
+from logctl.admin.compaction.superseded import sample_keys
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups.unread_records import GroupPositions, groups_text
+from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.records.last_write import newest_timestamps
+from logctl.client.admin.configs import Entity, describe_each
+from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition, by_topic, list_offsets, ranges
+
+_POLICY: Final = "cleanup.policy"
+_LAG: Final = "min.compaction.lag.ms"
+_TOMBSTONE_AGE: Final = "delete.retention.ms"
+_TOPICS_ASSESSED: Final = 5
+_QUIET_MS: Final = 10_000
+
+
+def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the consequences for topics that are compacted now or from now on, or that keep tombstones for less."""
+    triggered: dict[str, list[int]] = {}
+    for step in plan.steps:
+        if step.action in ("compaction.trigger", "compaction.hurry"):
+            for topic, number in step.arguments["places"]:
+                triggered.setdefault(topic, []).append(number)
+    changed = {
+        transition.after.name: transition
+        for transition in net_transitions(plan.transitions)
+        if transition.is_measurable and any(map(transition.changes, (_POLICY, _TOMBSTONE_AGE)))
+        if "compact" in (transition.after.setting(_POLICY) or "")
+    }
+    if not (topics := [*triggered, *changed]):
+        return
+    cluster, positions = session.cluster, GroupPositions(session, topics[:_TOPICS_ASSESSED])
+    metadata = cluster.refresh(session.deadline, topics[:_TOPICS_ASSESSED])
+    entities = [Entity("topic", topic) for topic in topics[:_TOPICS_ASSESSED]]
+    described = describe_each(cluster, entities, session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE]).answers
+    for topic in metadata.topics:
+        configs = described.get(Entity("topic", topic.name), ())
+        present = {config.name: config.value for config in configs if config.value is not None}
+        settings = present | (changed[topic.name].after.settings if topic.name in changed else {})
+        if not present or "compact" not in settings.get(_POLICY, ""):
+            continue
+        partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]
+        if topic.name in triggered or "compact" not in present.get(_POLICY, ""):
+            yield from _removable(session, partitions)
+            yield from _held(session, partitions, settings)
+        yield from _missed_tombstones(session, partitions, settings, positions)
+    if rest := topics[_TOPICS_ASSESSED:]:
+        yield unknown(f"the effect on the compaction of {listed(rest)} was not estimated", topics=rest)
+
+
+@notes_only
+def of_triggered_size(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield how much data a triggered compaction reads, and the share that is not compacted yet."""
+    steps = [step for step in plan.steps if step.action in ("compaction.trigger", "compaction.hurry")]
+    if not (places := {(topic, number) for step in steps for topic, number in step.arguments["places"]}):
+        return
+    status = compaction_status(session.cluster, sorted({topic for topic, _ in places}), session.deadline)
+    leaders = [replica for replica in status.replicas if replica.is_leader and replica.place in places]
+    if len(leaders) < len(places) or any(replica.size_bytes is None for replica in leaders):
+        return
+    size_bytes, dirty_bytes = sum(replica.size_bytes or 0 for replica in leaders), None
+    message = f"selects {counted(len(places), 'partition')} with {size_text(size_bytes)}"
+    if size_bytes and all(replica.dirty_bytes is not None for replica in leaders):
+        dirty_bytes = sum((replica.dirty_bytes or 0) + (replica.held_bytes or 0) for replica in leaders)
+        message += f"; not compacted yet: {min(1.0, dirty_bytes / size_bytes):.0%} ({size_text(dirty_bytes)})"
+    yield note("compaction-size", message, partitions=len(places), size_bytes=size_bytes, dirty_bytes=dirty_bytes)
+
+
+@notes_only
+def of_active_segments(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what becomes of the active segments on a cluster that closes them only on a write."""
+    for arguments in (step.arguments for step in plan.steps if step.action == "compaction.hurry"):
+        places = [(topic, number) for topic, number in arguments["places"]]
+        if arguments.get("closes_segments"):
+            message = (
+                "each marker takes one offset, which consumers skip; writing markers needs the write permission on "
+                f"the topics and on the transactional ids {TRANSACTIONAL_PREFIX}*"
+            )
+            yield note("segments-closed", message, partitions=len(places))
+            continue
+        session.cluster.refresh(session.deadline, by_topic(places))
+        held = ranges(session.cluster, places, False, session.deadline)
+        filled = {place: span for place, span in held.items() if span.first < span.end}
+        newest, _ = newest_timestamps(session.cluster, filled, session.deadline)
+        quiet = by_topic(sorted(place for place, at_ms in newest.items() if at_ms < now_ms() - _QUIET_MS))
+        message = "a partition that gets no write during the command keeps its active segment uncompacted"
+        if quiet:
+            names = listed(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
+            message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
+        yield note("partitions-quiet", message, "to compact quiet partitions too, add --close-segments", quiet=quiet)
+
+
+def _removable(session: Session, partitions: Sequence[TopicPartition]) -> Iterator[Consequence]:
+    topic = partitions[0][0]
+    sample = sample_keys(session.cluster, topic, [number for _, number in partitions], with_oldest=True)
+    if sample is None:
+        yield unknown(f"the records of topic {topic} cannot be read, so what compaction removes is unknown")
+        return
+    if sample.keyless:
+        total = sample.records + sample.keyless
+        message = (
+            f"{sample.keyless:,} of {counted(total, 'sampled record')} of topic {topic} ({sample.keyless / total:.0%}) "
+            "have no key: compaction deletes all such records, and brokers refuse writes without a key"
+        )
+        yield warning("keyless-records", message, topic=topic, sampled=total, keyless=sample.keyless)
+    if sample.records or not sample.keyless:
+        message = (
+            f"{sample.superseded:,} of {counted(sample.records, 'sampled record')} with a key in topic {topic} "
+            "can be removed, because a later record has the same key"
+        )
+        message = message if sample.records else f"the sample of topic {topic} has no records"
+        yield note("compaction-removes", message, topic=topic, sampled=sample.records, superseded=sample.superseded)
+
+
+def _held(session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str]) -> Iterator[Consequence]:
+    topic, cluster = partitions[0][0], session.cluster
+    whole, stable = (ranges(cluster, partitions, committed, session.deadline) for committed in (False, True))
+    if behind := sum(whole[partition].end - stable[partition].end for partition in partitions):
+        message = f"{counted(behind, 'record')} of topic {topic} cannot be compacted until open transactions end"
+        yield note("compaction-waits", message, topic=topic, records=behind, cause="last stable offset")
+    if lag_ms := _whole_number(settings.get(_LAG)):
+        young = _offsets_at_age(session, partitions, lag_ms)
+        if records := sum(whole[partition].end - offset for partition, offset in young.items() if offset >= 0):
+            age = f"are younger than {_LAG} ({duration_text(lag_ms)})"
+            message = f"{counted(records, 'record')} of topic {topic} {age}, and cannot be compacted yet"
+            yield note("compaction-waits", message, topic=topic, records=records, cause=_LAG)
+
+
+def _missed_tombstones(
+    session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str], positions: GroupPositions
+) -> Iterator[Consequence]:
+    """Yield the groups whose next record is older than the time for which tombstones are kept."""
+    topic, age_ms = partitions[0][0], _whole_number(settings.get(_TOMBSTONE_AGE))
+    if age_ms is not None and positions.doubt:
+        yield unknown(f"not all readers of topic {topic} were checked for missed tombstones ({positions.doubt})")
+    if age_ms is None or not positions.of_topic(topic):
+        return
+    young = _offsets_at_age(session, partitions, age_ms)
+    groups = sorted(
+        group
+        for group, entries in positions.of_topic(topic).items()
+        if any(
+            entry.lag
+            and entry.committed
+            and ((first := young.get((topic, entry.partition), 0)) < 0 or entry.committed < first)
+            for entry in entries
+        )
+    )
+    if groups:
+        message = (
+            f"{groups_text(groups)} can miss tombstones of topic {topic} and "
+            f"keep deleted keys: the next record to read is older than {_TOMBSTONE_AGE} ({duration_text(age_ms)})"
+        )
+        advice = f"let the readers catch up first, or raise {_TOMBSTONE_AGE}"
+        yield warning("tombstones-missed", message, advice, topic=topic, groups=groups)
+
+
+def _offsets_at_age(
+    session: Session, partitions: Sequence[TopicPartition], age_ms: int
+) -> Mapping[TopicPartition, int]:
+    """Return the first offset of each partition that is younger than this; negative where no record is."""
+    return list_offsets(session.cluster, dict.fromkeys(partitions, max(0, now_ms() - age_ms)), False, session.deadline)
+
+
+def _whole_number(text: str | None) -> int | None:
+    return int(text) if text and text.isdecimal() else None

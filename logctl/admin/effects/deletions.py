@@ -1,0 +1,183 @@
+"""The records that deleting or trimming topics destroys, and the clients that still use those topics."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, Severity, note, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.session import Session
+from logctl.admin.effects.retention import remote_only_text
+from logctl.admin.groups.streams_applications import ApplicationTopic, application_topics
+from logctl.admin.groups.topic_readers import TopicReader
+from logctl.admin.groups.unread_records import GroupPositions, reason_of
+from logctl.admin.journal.team_topics import TEAM_TOPICS
+from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.listings.wording import counted, listed
+from logctl.admin.partitions.partitions import parse_place
+from logctl.admin.partitions.unread import UnreadCount
+from logctl.admin.topics.sizes import topic_sizes
+from logctl.admin.topics.topic_writers import recent_writes
+from logctl.admin.topics.topics import TopicSelection
+from logctl.admin.topics.usage_listing import memberless_text
+from logctl.client.admin.partition_offsets import edges
+from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition
+from logctl.client.producing.auto_created import creates_topics
+from logctl.common.errors import LogctlError
+
+_TOPICS_SHOWN: Final = 20
+_READERS_SHOWN: Final = 5
+_READERS_SHOWN_MIN: Final = 2
+_COMMITS_TIMEOUT_S: Final = 2.0
+_RECENT_COMMIT_MS: Final = 300_000
+_WRITER_EFFECTS: Final = {
+    True: "will create the topic again with default settings (auto.create.topics.enable)",
+    False: "will fail",
+    None: "will fail, or create the topic again if the brokers have auto.create.topics.enable",
+}
+
+_Spans = dict[TopicPartition, tuple[int, int]]
+
+
+def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the contents and the users of each deleted topic; of very many topics, those with readers first."""
+    topics = [str(step.arguments["name"]) for step in plan.steps if step.action == "topic.delete"]
+    if not topics:
+        return
+    positions = GroupPositions(session, set(topics))
+    resets_application = any(step.action.startswith("group.") for step in plan.steps)
+    owners = {} if resets_application else application_topics(session.cluster, topics, session.deadline)
+    topics.sort(key=lambda topic: (topic not in owners, not positions.members_by_group(topic)))
+    shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
+    sizes, spans = _sizes(session, shown), _held(session, shown)
+    commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
+    readers_shown = max(_READERS_SHOWN_MIN, _READERS_SHOWN // len(shown))
+    for topic in shown:
+        yield _deleted_topic(
+            topic, *sizes[topic], spans.get(topic), positions, commits_ms, owners.get(topic), readers_shown
+        )
+    if rest:
+        read = [topic for topic in rest if positions.members_by_group(topic)]
+        count = f"{'at least ' if positions.doubt else ''}{len(read):,}"
+        message = f"the plan also deletes {counted(len(rest), 'topic')}, {count} of them read by consumer groups"
+        yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
+    if not resets_application:
+        yield from _writers(session, {place: span for of_topic in spans.values() for place, span in of_topic.items()})
+
+
+def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:
+    """Yield a warning for each topic that was written in the last minute, except the topics that logctl writes."""
+    spans = {place: span for place, span in spans.items() if place[0] not in TEAM_TOPICS}
+    written = recent_writes(session.cluster, spans, session.deadline)
+    auto_create = creates_topics(session.cluster, session.deadline) if written else None
+    for topic, writes in sorted(written.items()):
+        age = duration_text(max(1000, now_ms() - writes.last_ms))
+        message = f"topic {topic} was written {age} ago; a producer that still runs {_WRITER_EFFECTS[auto_create]}"
+        yield warning("topic-written", message, topic=topic, auto_create=auto_create, **writes._asdict())
+
+
+def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the number of records that each topic loses, and the groups that have not read them."""
+    by_topic: dict[str, _Spans] = {}
+    for resource, before, after in plan.changes:
+        if resource.kind == "log" and before and after:
+            partition = parse_place(resource.name)
+            by_topic.setdefault(partition[0], {})[partition] = before["start"], after["start"]
+    positions = GroupPositions(session, by_topic)
+    for topic, spans in by_topic.items():
+        records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
+        yield Consequence(
+            "records-deleted",
+            Severity.WARNING if unread.counts or (records and unread.doubt) else Severity.NOTE,
+            f"topic {topic} loses up to {counted(records, 'record')}; {unread.text}",
+            {"topic": topic, "records": records, **unread.fields},
+        )
+
+
+def _commit_times(session: Session, groups: set[str]) -> Mapping[tuple[str, str], int]:
+    """Return the times of the groups' last commits, by group and topic."""
+    if not groups:
+        return {}
+    from logctl.admin.groups.commit_times import group_activity  # loads the compression codecs
+
+    return group_activity(session.cluster, groups, session.deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
+
+
+def _deleted_topic(
+    topic: str,
+    size_bytes: int | None,
+    size: str,
+    spans: _Spans | None,
+    positions: GroupPositions,
+    commits_ms: Mapping[tuple[str, str], int],
+    owner: ApplicationTopic | None,
+    readers_shown: int,
+) -> Consequence:
+    records = None if spans is None else sum(end - first for first, end in spans.values())
+    unread = positions.unread_in([topic], spans)
+    members = positions.members_by_group(topic)
+    readers = [
+        _reader_text(reader, commits_ms.get((reader.group.name, topic)), unread.counts.get(reader.group.name))
+        for reader in positions.readers(topic)
+    ]
+    read_by = "no consumer group visible to you reads it"
+    if readers:
+        read_by = f"read by {listed(readers, readers_shown)}{unread.caveat}"
+    elif positions.doubt:
+        read_by = f"the groups that read it are unknown ({positions.doubt})"
+    if owner is not None:
+        read_by = f"{read_by}; " * bool(readers or unread.doubt) + f"the topic {owner.text}"
+    recent_ms = time.time() * 1000 - _RECENT_COMMIT_MS
+    is_read = any(
+        reader.is_running or commits_ms.get((reader.group.name, topic), 0) >= recent_ms
+        for reader in positions.readers(topic)
+    )
+    count = f", up to {counted(records, 'record')}" if records else ""
+    return Consequence(
+        "topic-deleted",
+        Severity.WARNING if owner or unread.counts or is_read or (records != 0 and unread.doubt) else Severity.NOTE,
+        f"topic {topic} {size}{count}; {read_by}",
+        {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, **unread.fields}
+        | ({"application": owner.application} if owner else {}),
+    )
+
+
+def _reader_text(reader: TopicReader, last_commit_ms: int | None, unread: UnreadCount | None) -> str:
+    state = counted(reader.members, "member") if reader.members else "running"
+    if not reader.is_running:
+        state = memberless_text(last_commit_ms)
+    if unread is not None:
+        state += f", {unread.qualified(f'{unread.known:,} unread')}"
+    return f"{reader.group.name} ({state})"
+
+
+def _held(session: Session, topics: Sequence[str]) -> dict[str, _Spans]:
+    """Return the first and end offsets of the topics whose partitions all report them."""
+    described = session.cluster.refresh(session.deadline, topics).topics
+    numbers = {topic.name: range(len(topic.partitions)) for topic in described if topic.partitions}
+    offsets = edges(session.cluster, numbers, session.deadline)
+    held = {}
+    for topic, partitions in numbers.items():
+        spans = {(topic, number): span for number, span in offsets.spans(topic).items()}
+        if len(spans) == len(partitions):
+            held[topic] = spans
+    return held
+
+
+def _sizes(session: Session, topics: Sequence[str]) -> dict[str, tuple[int | None, str]]:
+    """Return the bytes of each topic on its leaders, and the words for them."""
+    try:
+        sizes = topic_sizes(session.cluster, TopicSelection(tuple(topics), missing_ok=True), session.deadline)
+    except LogctlError as error:
+        return dict.fromkeys(topics, (None, f"has an unknown size ({reason_of([error])})"))
+    unknown = f"has an unknown size ({reason_of(list(sizes.failures.values()))})"
+    by_topic: dict[str, tuple[int | None, str]] = dict.fromkeys(topics, (None, unknown))
+    for topic in sizes.topics:
+        text = unknown if topic.leader_bytes is None else f"holds {size_text(topic.leader_bytes)}"
+        if topic.tier is not None:
+            text += f" on disk, and {remote_only_text(topic.tier)} only in remote storage"
+        by_topic[topic.name] = topic.leader_bytes, text
+    return by_topic

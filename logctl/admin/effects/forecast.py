@@ -1,0 +1,201 @@
+"""Computes the topics as steps will leave them, for the assessment, the site's rules and the previews of playbooks.
+
+Only the steps' arguments count, because these are what the executor sends, also for an undo or an edited plan file.
+An edit of a broker's setting becomes a transition of each topic that may inherit the setting.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from copy import copy
+from itertools import chain
+from typing import Any, Final
+
+from logctl.admin.changes.config_values import entries_of
+from logctl.admin.changes.operation import Step, Undo
+from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, TopicTransition
+from logctl.admin.configs.effects import setting_edits
+from logctl.admin.configs.inheritance import BROKER_SETTINGS, STATIC, TOPIC_SETTINGS
+from logctl.admin.configs.losses import LIMITS, POLICY
+from logctl.admin.effects.topic_reader import FACTOR, PARTITIONS, TopicReader
+from logctl.client.admin.configs import ALL_BROKERS, Entity
+from logctl.tier.names import TOPIC_SWITCH
+
+_ALWAYS_READ: Final = (POLICY, *LIMITS, TOPIC_SWITCH, "local.retention.bytes", "segment.bytes")
+"""The settings on which the effect of another setting depends."""
+_Edits = dict[str, str | None]
+
+
+class TopicForecast:
+    """The topics after the steps so far. A `complete` forecast has all settings, and also follows topics whose settings
+    no step edits."""
+
+    def __init__(self, reader: TopicReader, *, complete: bool = False) -> None:
+        self._reader, self._is_complete = reader, complete
+        self.changed: dict[str, TopicState | None] = {}
+        """None for a deleted topic."""
+        self._broker_edits: dict[Entity, _Edits] = {}
+
+    def branch(self) -> TopicForecast:
+        """Return a forecast whose further steps leave this forecast as it is."""
+        branch = copy(self)
+        branch.changed, branch._broker_edits = dict(self.changed), dict(self._broker_edits)
+        return branch
+
+    def prepare(self, steps: Sequence[Step]) -> None:
+        """Read the topics that the steps concern, in few requests."""
+        names, settings, reaches_all = set[str](), {*_ALWAYS_READ}, False
+        for step in steps:
+            with suppress(LookupError, TypeError, ValueError, AttributeError):  # `advance` raises for such a step
+                for entity, edits in _topic_edits(step):
+                    names.update([entity.name] if entity.kind == "topic" else ())
+                    settings.update(edits)
+                    reaches_all |= entity.kind != "topic"
+                if creation := _creation_if_absent(step):
+                    names.add(creation["name"])
+                if self._is_complete:
+                    names.update(_reshaped(step))
+        wanted = None if self._is_complete else sorted(settings)
+        if reaches_all:
+            self._reader.load_all(wanted)
+        self._reader.load(sorted(names - self.changed.keys()), wanted)
+
+    def advance(self, step: Step) -> list[TopicTransition]:
+        """Apply a prepared step, and return its transitions."""
+        transitions = [*self.transitions(step)]
+        self.changed.update((transition.after.name, transition.after) for transition in transitions)
+        self.changed.pop(OTHER_TOPICS, None)
+        if step.action == "topic.delete":
+            self.changed[step.arguments["name"]] = None
+        for entity, edits in _topic_edits(step):
+            if entity.kind != "topic":
+                self._broker_edits = self._with_broker_edits(entity, edits)
+        return transitions
+
+    def transitions(self, step: Step | Undo) -> Iterator[TopicTransition]:
+        """Yield what the step would make of each topic that remains, without applying the step."""
+        creation = step.arguments if step.action == "topic.create" else _creation_if_absent(step)
+        if creation and (step.action == "topic.create" or self._topic(creation["name"]) is None):
+            created = self._created(creation)
+            yield TopicTransition(None, created, Entity("topic", created.name), frozenset(created.own))
+        for name, placed in _reshaped(step).items():
+            if before := self._topic(name):
+                replicas, partitions = {**before.replicas, **placed}, step.arguments.get("total", before.partitions)
+                unplaced = [before.replication_factor] if len(replicas) < before.partitions else []
+                factor = min([*map(len, replicas.values()), *unplaced], default=0)
+                after = before._replace(partitions=partitions, replication_factor=factor, replicas=replicas)
+                yield TopicTransition(before, after, Entity("topic", name))
+        for entity, edits in _topic_edits(step):
+            if entity.kind != "topic":
+                yield from self._inheriting(entity, edits)
+            elif before := self._topic(entity.name):
+                yield TopicTransition(before, self._configured(before, edits), entity, frozenset(edits))
+
+    def _topic(self, name: str) -> TopicState | None:
+        return self.changed.get(name, self._reader.topics.get(name))
+
+    def _created(self, arguments: Mapping[str, Any]) -> TopicState:
+        """Return a new topic. The controller decides the missing counts, and answers a user with few rights too."""
+        name, replicas = arguments["name"], dict(enumerate(map(tuple, arguments.get("assignment", ()))))
+        partitions = len(replicas) or arguments.get("partitions") or 0
+        factor = min(map(len, replicas.values()), default=arguments.get("replication_factor") or 0)
+        defaults = self._defaults(self._reader.running[0], self._broker_edits)
+        if not (partitions and factor and POLICY in defaults) or self._is_complete:
+            validated = self._reader.validated_defaults(name, partitions, factor)
+            defaults = validated | defaults | {count: validated[count] for count in (PARTITIONS, FACTOR) if validated}
+        default_partitions, default_factor = (max(0, int(defaults.pop(count, 0))) for count in (PARTITIONS, FACTOR))
+        topic = TopicState(name, partitions or default_partitions, factor or default_factor, replicas, {}, defaults)
+        return self._configured(topic._replace(is_new=True), arguments.get("configs", {}))
+
+    def _configured(self, topic: TopicState, edits: Mapping[str, Any]) -> TopicState:
+        own, below = dict(topic.own), dict(topic.inherited)
+        for name, edit in edits.items():
+            if (value := _edited(name, own.pop(name, None), edit)) is not None:
+                own[name] = value
+            elif below.get(name) is None and (name in BROKER_SETTINGS or self._is_complete):
+                default = self._defaults(self._reader.running[0], self._broker_edits).get(name)
+                below[name] = default or self._reader.inherited_value(topic.name, name)
+        return topic._replace(own=own, inherited=below)
+
+    def _levels(self, broker: int, edits: Mapping[Entity, _Edits]) -> dict[str, _Edits]:
+        """Return a broker's defaults by level, after these edits."""
+        levels: dict[str, _Edits] = {name: {**own} for name, own in self._reader.defaults([broker])[broker].items()}
+        for entity in (Entity("broker", str(broker)), ALL_BROKERS):
+            for name, value in edits.get(entity, {}).items():
+                levels.setdefault(name, {})[entity.kind] = value
+        return levels
+
+    def _defaults(self, broker: int, edits: Mapping[Entity, _Edits]) -> dict[str, str]:
+        """Return the known values that topics inherit from a broker after these edits."""
+        return {
+            name: value
+            for name, levels in self._levels(broker, edits).items()
+            for level in (STATIC, "all", "broker")  # the last value wins
+            if (value := levels.get(level)) is not None
+        }
+
+    def _with_broker_edits(self, entity: Entity, edits: Mapping[str, Any]) -> dict[Entity, _Edits]:
+        levels = self._levels(self._reader.running[0] if entity.broker is None else entity.broker, self._broker_edits)
+        values = {name: _edited(name, levels.get(name, {}).get(entity.kind), edit) for name, edit in edits.items()}
+        return {**self._broker_edits, entity: self._broker_edits.get(entity, {}) | values}
+
+    def _inheriting(self, entity: Entity, edits: Mapping[str, Any]) -> Iterator[TopicTransition]:
+        """Yield the transitions of the topics on the entity's brokers. Brokers may differ in their defaults, so a topic
+        gets a transition for each group of brokers that are alike."""
+        brokers = self._reader.defaults(self._reader.running if entity.broker is None else [entity.broker])
+        edited = self._with_broker_edits(entity, edits)
+        alike: dict[tuple[tuple[str, str | None, str | None], ...], list[int]] = {}
+        for broker in brokers:
+            old, new = self._defaults(broker, self._broker_edits), self._defaults(broker, edited)
+            levels = self._levels(broker, edited) if entity == ALL_BROKERS else {}
+            names = (name for name in edits if levels.get(name, {}).get("broker") is None)
+            alike.setdefault(tuple((name, old.get(name), new.get(name)) for name in names), []).append(broker)
+        topics = {**self._reader.topics, **self.changed}
+        for values, group in filter(lambda item: item[0], alike.items()):
+            future = TopicState(OTHER_TOPICS, inherited=self._defaults(group[0], self._broker_edits), is_new=True)
+            for topic in (future, *filter(None, map(topics.get, sorted(topics)))):
+                holders = {*chain(*topic.replicas.values()), *self._reader.hidden_brokers.get(topic.name, ())}
+                is_on_stopped_broker = entity == ALL_BROKERS and not holders.issubset(brokers)
+                if not holders or holders.intersection(group) or is_on_stopped_broker:
+                    before = topic._replace(inherited={**topic.inherited, **{name: old for name, old, _ in values}})
+                    after = topic._replace(inherited={**topic.inherited, **{name: new for name, _, new in values}})
+                    reaching = frozenset(name for name, _, _ in values if name not in topic.own)
+                    yield TopicTransition(before, after, entity, reaching)
+
+
+def _edited(name: str, value: str | None, edit: Any) -> str | None:
+    """Return an entity's own value after an edit. Brokers edit a list without an own value from Kafka's default."""
+    if not isinstance(edit, Mapping):
+        return None if edit is None else str(edit).strip()
+    present = entries_of(value or "") if value is not None or name != POLICY else ["delete"]
+    entries = dict.fromkeys((*present, *edit.get("append", ())))
+    return ",".join(entry for entry in entries if entry not in edit.get("subtract", ()))
+
+
+def _topic_edits(step: Step | Undo) -> Iterator[tuple[Entity, Mapping[str, Any]]]:
+    """Yield the step's edits that reach topics, under the names that the settings have in topics."""
+    for entity, edits in setting_edits(step.arguments) if step.action in ("config.change", "tier.configure") else ():
+        if entity.kind == "topic":
+            yield entity, edits
+        elif entity.kind in ("broker", "all") and (names := sorted(edits.keys() & TOPIC_SETTINGS)):
+            yield entity, {TOPIC_SETTINGS[name]: edits[name] for name in names}
+
+
+def _creation_if_absent(step: Step | Undo) -> Mapping[str, Any] | None:
+    """Return the topic that a restore creates, with its final settings, or that a write creates automatically."""
+    if step.action.startswith("record.") and step.arguments.get("topic"):
+        return {"name": step.arguments["topic"]}
+    return step.arguments["topic"] if "interim_configs" in step.arguments else None
+
+
+def _reshaped(step: Step | Undo) -> dict[str, dict[int, tuple[int, ...]]]:
+    """Return the topics that get partitions or other replicas, with the replicas that the step gives."""
+    arguments = step.arguments
+    if step.action == "topic.add_partitions":
+        assignment = arguments.get("assignment", ())
+        return {arguments["name"]: dict(enumerate(map(tuple, assignment), arguments["total"] - len(assignment)))}
+    placed: dict[str, dict[int, tuple[int, ...]]] = {}
+    for name, number, replicas in arguments["partitions"] if step.action == "replicas.move" else ():
+        placed.setdefault(name, {})[int(number)] = tuple(replicas)
+    return placed

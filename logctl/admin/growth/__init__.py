@@ -1,1 +1,0 @@
-"""Adding partitions to a topic, so that its groups skip no record."""

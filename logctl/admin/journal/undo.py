@@ -1,0 +1,236 @@
+"""Undoes a plan: the undo step of each step that was done, the last one first, planned against the present cluster.
+
+Each change is reversed: its `before` is the present state, its `after` the state before the plan. What was changed
+since by others is not touched, nor is a topic that was deleted and made again under the same name meanwhile.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from logctl.admin.changes.action import action_facts
+from logctl.admin.changes.operation import (
+    SAVE_FIRST,
+    Change,
+    DeletionBackup,
+    Plan,
+    Risk,
+    Step,
+    Undo,
+    refuse_other_services,
+)
+from logctl.admin.changes.plan_files import secrets_missing
+from logctl.admin.changes.resource_kinds import kind_of_action, resource_kind
+from logctl.admin.changes.reversibility import (
+    nodes_gone,
+    undo_obstacle,
+)
+from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State, merged
+from logctl.admin.changes.state_check import (
+    ChangeState,
+    about,
+    stale,
+    standings,
+    state_of,
+    vanished_warnings,
+)
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.journal.history import FAILED, JournalledPlan, StepRecord
+from logctl.admin.journal.recorded_clusters import refuse_other_cluster
+from logctl.admin.journal.tier_undo import without_lower_retention
+from logctl.admin.plugins import hooks
+from logctl.common.errors import OperationFailed, StalePlan
+
+
+class UndoPlan(NamedTuple):
+    """Undo what was done of a plan in the journal. For another machine's plan, see `review.py`."""
+
+    record: JournalledPlan
+    target: ClusterTarget = ClusterTarget()
+    """The flags for the commands that a refusal suggests."""
+
+    def check(self) -> None:
+        """Check the arguments without a request to the cluster. Raises UsageError."""
+        self.record.plan()
+
+    def wants(self) -> SnapshotRequest:
+        if not self.record.is_foreign:
+            return self.record.plan().wants
+        from logctl.admin.journal.review import claimed_plan, refusing_nonsense, review_wants
+
+        with refusing_nonsense(self.record):
+            claimed = claimed_plan(self.record)
+            return merged([claimed.wants, review_wants(step.undo for step in claimed.steps if step.undo)])
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        """Plan the undo. Raises StalePlan if a resource has changed since the plan, OperationFailed if no completed
+        step is reversible, and UsageError on another cluster."""
+        from logctl.admin.journal.review import claimed_plan, refusing_nonsense, reviewed, with_claimed_author
+
+        record = self.record
+        if not record.is_foreign:
+            return with_claimed_author(self._reversed(record.plan(), snapshot), record)
+        with refusing_nonsense(record):
+            claimed = claimed_plan(record)
+            settings = {
+                entity: snapshot.settings[entity] for entity in snapshot.settings.keys() & claimed.wants.settings
+            }
+            due = self._reversed(claimed, snapshot._replace(settings=settings))
+            undo, _ = reviewed(record, due, snapshot)
+        undo = undo._replace(
+            title=f"{undo.title}, to undo {record.plan_id}",
+            undoes=record.plan_id,
+            warnings=(*undo.warnings, *due.not_undone),
+            not_undone=(*undo.not_undone, *due.not_undone),
+            notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
+        )
+        return with_claimed_author(undo, record)
+
+    def _reversed(self, plan: Plan, snapshot: Snapshot) -> Plan:
+        plan = plan._replace(changes=tuple(_restorable(self._as_created(change)) for change in plan.changes))
+        refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
+        refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")
+        sent = [number for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
+        there = self._resources_to_undo(plan, sent, snapshot)
+        steps = [plan.steps[number] for number in reversed(sent) if there.intersection(about(plan, plan.steps[number]))]
+        gone = nodes_gone(steps)
+        hopeless = [(step, reason) for step in steps if (reason := undo_obstacle(step, gone))]
+        lost = {resource for step, _ in hopeless for resource in about(plan, step)}
+        kept = [step for step in steps if not lost.intersection(about(plan, step))]
+        reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
+        if reasons and not kept:
+            raise OperationFailed(
+                f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps, self.target)
+            )
+        changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
+        left_out = (f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)
+        undo = Plan(
+            f"undo {self.record.plan_id}: {plan.title}",
+            changes=tuple(
+                _reversed_change(change, state_of(snapshot, change.resource), self.record) for change in changes
+            ),
+            steps=tuple(_undo_step(plan, _in_present_order(step, snapshot)) for step in kept),
+            notes=() if steps else (self._nothing_to_undo(plan, snapshot),),
+            not_undone=(*dict.fromkeys(left_out), *vanished_warnings(plan, snapshot)),
+            cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
+            wants=plan.wants,
+            undoes=self.record.plan_id,
+        )
+        if any(change.resource.kind == "tier" for change in changes):
+            undo = without_lower_retention(undo, snapshot)
+        return undo._replace(warnings=undo.not_undone)
+
+    def _nothing_to_undo(self, plan: Plan, snapshot: Snapshot) -> str:
+        """Return the note of an undo without steps, with the reason."""
+        had_effect = any(
+            change.resource in self.record.verified and change.before != change.after for change in plan.changes
+        )
+        is_reverted = had_effect and not vanished_warnings(plan, snapshot)
+        reason = "a later change has already reverted the plan" if is_reverted else "none of its steps is in effect"
+        return f"plan {self.record.plan_id} has nothing to undo: {reason}"
+
+    def _as_created(self, change: Change) -> Change:
+        """Return a topic's creation with its verified result, which lacks whatever the cluster has ignored."""
+        seen = self.record.verified.get(change.resource)
+        if change.resource.kind == "topic" and change.before is None and change.after and seen:
+            return change._replace(after=_only(seen, change.after))
+        return change
+
+    def _resources_to_undo(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
+        touched = {resource for number in sent for resource in about(plan, plan.steps[number])}
+        there = plan._replace(changes=tuple(change for change in plan.changes if change.resource in touched))
+        for kind in dict.fromkeys(change.resource.kind for change in there.changes):
+            if check := resource_kind(kind).check_undo:
+                check([change for change in there.changes if change.resource.kind == kind], snapshot)
+        done = self.record.done
+        due = {
+            resource for number, step in enumerate(plan.steps) if number not in done for resource in about(plan, step)
+        }
+        try:
+            states = standings(there, snapshot, applied=touched - due)
+        except StalePlan as error:
+            hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
+            saved_hint = _saved_hint((plan.steps[number] for number in sent), self.target)
+            raise StalePlan(error.message, saved_hint or hint) from error
+        self._refuse_made_again(there, snapshot)
+        begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
+        untouched = ChangeState.OPEN, ChangeState.VANISHED
+        return begun | {resource for resource, standing in states.items() if standing not in untouched}
+
+    def _refuse_made_again(self, plan: Plan, snapshot: Snapshot) -> None:
+        """Raise StalePlan if a resource has another id than when the plan was verified: the resource was created
+        again."""
+        moved = []
+        for change in plan.changes:
+            seen, left = state_of(snapshot, change.resource), self.record.verified.get(change.resource)
+            if seen is not None and left is not None and "id" in left and seen.get("id") != left["id"]:
+                moved.append((change._replace(before=left), seen))
+        if moved:
+            raise stale(moved)
+
+
+def _saved_hint(steps: Iterable[Step], target: ClusterTarget) -> str:
+    """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
+    saved = [step for step in steps if SAVE_FIRST in step.arguments]
+    backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if saved else []
+    return "; ".join(backup.restore_hint(saved, target) for backup in backups)
+
+
+def _restorable(change: Change) -> Change:
+    """Return a deletion without the fields that its undo cannot bring back; any other change as it is."""
+    if change.before is None or change.after is not None:
+        return change
+    lost = resource_kind(change.resource.kind).not_restored
+    return change._replace(before={name: value for name, value in change.before.items() if name not in lost})
+
+
+def _may_have_effect(step: Step, record: StepRecord) -> bool:
+    """Return whether the step may have changed something. The steps of some kinds can take effect and still fail."""
+    if record.state == FAILED:
+        return kind_of_action(step.action).applies_despite_failure and step.undo is not None
+    return record.state != "not begun"
+
+
+def _in_present_order(step: Step, snapshot: Snapshot) -> Step:
+    """Return a move with the order that its replicas have now, which the undo of its undo must restore. A later change
+    of the preferred leader does not make a move stale."""
+    if step.action != "replicas.move":
+        return step
+    partitions = []
+    for topic, number, brokers in step.arguments["partitions"]:
+        present = (state_of(snapshot, Resource("replicas", f"{topic}:{number}")) or {}).get("replicas", ())
+        partitions.append([topic, number, present if set(present) == set(brokers) else brokers])
+    return step._replace(arguments={**step.arguments, "partitions": partitions})
+
+
+def _undo_step(plan: Plan, step: Step) -> Step:
+    assert step.undo is not None
+    back = step.undo
+    again = back.risk is not Risk.DESTRUCTIVE or action_facts(back.action).is_restorable
+    again = again and not secrets_missing(step.arguments)
+    redo = Undo(step.action, step.sentence, step.arguments, step.risk) if again else None
+    return Step(back.action, back.sentence, back.arguments, back.risk, about(plan, step), redo, step.gates)
+
+
+def _reversed_change(change: Change, seen: State, record: JournalledPlan) -> Change:
+    if seen is None or change.after is None:
+        return Change(change.resource, seen, change.before)
+    now = _only(seen, change.after)
+    if "id" in seen:
+        now["id"] = seen["id"]
+    if BY_STEP in change.after:
+        return Change(change.resource, now, {**(change.before or {}), BY_STEP: True})
+    if change.resource.kind == "group" and change.before and "offsets" in change.before:
+        # A reset does not list the partitions that had no offset. The undo deletes their offsets.
+        offsets = dict.fromkeys(change.after["offsets"]) | change.before["offsets"]
+        return Change(change.resource, now, {**change.before, "offsets": offsets})
+    return Change(change.resource, now, change.before)
+
+
+def _only(seen: Mapping[str, Any], named: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the part of `seen` whose keys are in `named`."""
+    return {
+        key: _only(seen.get(key) or {}, value) if isinstance(value, Mapping) else seen.get(key)
+        for key, value in named.items()
+    }

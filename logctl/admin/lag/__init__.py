@@ -1,0 +1,1 @@
+"""The lag of groups over time: verdicts, alerts and listings."""

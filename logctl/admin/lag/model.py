@@ -1,0 +1,172 @@
+"""The model of groups, from which `group lag`, health, the dashboard, the exporter and playbooks get verdicts.
+
+The model sends no request and reads no clock, so the same samples always give the same verdicts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
+from logctl.admin.groups.streams_status import is_unready
+from logctl.admin.lag.history import GroupHistory
+from logctl.admin.lag.rules import GroupRules, LagLimits
+from logctl.admin.lag.share_verdict import ShareHistory
+from logctl.admin.lag.trend import HISTORY_S
+from logctl.admin.lag.verdict import LagVerdict, judge_group
+from logctl.admin.listings.units import duration_text
+from logctl.client.admin.group_kinds import SHARE
+
+if TYPE_CHECKING:
+    from logctl.admin.lag.quotas import ReachedQuota
+
+
+class JudgedGroup(NamedTuple):
+    """A group with its verdict, and one for each of its partitions in their order. `quota`: the quota that holds
+    the group back. `low_quota`: a quota below the writes, which a stalled group is not known to use up."""
+
+    found: GroupLag
+    verdict: LagVerdict
+    partitions: tuple[LagVerdict, ...]
+    quota: ReachedQuota | None = None
+    low_quota: ReachedQuota | None = None
+
+
+class LagModel:
+    """Keeps the samples of groups, and judges each group by its samples."""
+
+    def __init__(self, limits: LagLimits | None = None) -> None:
+        self.limits = limits or LagLimits()
+        self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
+        self._looks = self.now_ms = 0
+        self.histories: dict[str, GroupHistory] = {}
+        self._idle: dict[str, JudgedGroup] = {}
+        self.allowed_delays: Mapping[str, float] = {}
+        """In seconds, as operators have declared them for groups."""
+
+    def add(self, at_s: float, lags: Sequence[GroupLag], now_ms: int = 0) -> None:
+        """Keep a sample. `at_s` is of any steady clock, and `now_ms` of the clock that timestamps are compared with.
+        For a group that the sample lacks, the time until its next sample counts at most in part."""
+        self.now_ms, self._looks = now_ms, self._looks + 1
+        self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
+        absent, self.histories = self.histories, {}
+        for lag in lags:
+            if lag.group.kind != SHARE:
+                name = lag.group.name
+                history = self.histories[name] = absent.pop(name) if name in absent else GroupHistory(lag)
+                history.add(at_s, lag)
+        for name, history in absent.items():
+            if at_s - history.samples[-1].at_s < HISTORY_S:
+                history.is_interrupted, self.histories[name] = True, history
+        idle = (name for name in self._idle if name in self.histories and self.histories[name].is_idle)
+        self._idle = {name: self._idle[name] for name in idle}
+
+    def has_rates(self, lags: Sequence[GroupLag]) -> bool:
+        """Return whether any of these groups has more than its first sample."""
+        histories = (self.histories.get(lag.group.name) for lag in lags)
+        return any(len(history.samples) > 1 if history else self._looks > 1 for history in histories)
+
+    def has_unread(self, lag: GroupLag) -> bool:
+        """Return whether the group is known to have unread records, also in a partition without a commit."""
+        history = self.histories.get(lag.group.name)
+        return bool(history.standstills if history else lag.total)
+
+    def kept_up(self, lag: GroupLag) -> bool:
+        """Return whether the group had no backlog when it was last judged."""
+        history = self.histories.get(lag.group.name)
+        return history.kept_up if history else not lag.total
+
+    def judge(self, lag: GroupLag, is_batch_job: bool = False, is_watcher: bool = False) -> JudgedGroup:
+        """Return the verdicts on a group of the latest sample. `is_batch_job`: the operator has declared the group's
+        times without members as usual. `is_watcher`: further samples will follow."""
+        name = lag.group.name
+        history = self.histories.get(name)
+        if not (history and history.is_idle):
+            return self._judged(lag, is_batch_job, is_watcher)
+        if name not in self._idle:
+            self._idle[name] = self._judged(lag, is_batch_job, is_watcher)
+        return self._idle[name]
+
+    def _judged(self, lag: GroupLag, is_batch_job: bool, is_watcher: bool) -> JudgedGroup:
+        if is_unready(lag.group):
+            return _judged_unready(lag)
+        if lag.group.kind == SHARE:
+            verdicts = self._shares.judge(lag)
+        else:
+            history = self.histories[lag.group.name]
+            lag, verdicts = history.lag, tuple(GroupRules(history, self.limits, self.now_ms, is_watcher).verdicts())
+            history.kept_up = all(verdict.word == "ok" and not verdict.progress for verdict in verdicts)
+        if is_batch_job and not lag.group.members:
+            verdicts = tuple(map(_between_runs, verdicts))
+        if allowed_s := self.allowed_delays.get(lag.group.name):
+            pairs = zip(verdicts, lag.partitions, strict=True)
+            verdicts = tuple(_with_allowed_delay(verdict, entry, allowed_s, self.now_ms) for verdict, entry in pairs)
+        if lag.group.kind == SHARE:
+            return _judged_share(lag, verdicts)
+        whole = _summed_up(lag, verdicts)
+        if lag.held_back:
+            whole = _with_held_back(whole, lag.partitions)
+            pairs = zip(verdicts, lag.partitions, strict=True)
+            verdicts = tuple(_with_held_back(verdict, (entry,)) for verdict, entry in pairs)
+        return JudgedGroup(lag, whole, verdicts)
+
+
+def _between_runs(verdict: LagVerdict) -> LagVerdict:
+    if verdict.word != "stopped" and verdict.is_confirmed:
+        return verdict
+    reason = "the records wait for the group's next run"
+    return LagVerdict(
+        "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="between-runs"
+    )
+
+
+def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: float, now_ms: int) -> LagVerdict:
+    """Return the verdict by the age of the oldest unread record, or else by the time that the position has stood."""
+    age_s = verdict.still_s if entry.oldest_ms is None else (now_ms - entry.oldest_ms) / 1000
+    allowed = f"the allowed delay of {duration_text(allowed_s * 1000)}"
+    if age_s > allowed_s:
+        reason = f"the oldest unread record has waited for {duration_text(age_s * 1000)}, longer than {allowed}"
+        if verdict.word == "stopped" and verdict.progress is None:
+            return verdict._replace(reason=f"{verdict.reason}; {reason}", progress="overdue")
+        if verdict.word not in ("ok", None, "behind"):
+            return verdict
+        return verdict._replace(word="behind", reason=reason, progress="overdue", is_pending=False, is_confirmed=True)
+    if age_s and verdict.word in (None, "behind", "falling-behind", "stalled", "stopped"):
+        reason = f"the unread records are within {allowed}"
+        return LagVerdict(
+            "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="delayed"
+        )
+    return verdict
+
+
+def _summed_up(group: GroupLag, verdicts: Sequence[LagVerdict]) -> LagVerdict:
+    names = (f"{entry.topic}:{entry.partition}" for entry in group.partitions)
+    return judge_group(zip(names, verdicts, strict=True), [entry.lag for entry in group.partitions])
+
+
+def _judged_share(group: GroupLag, verdicts: tuple[LagVerdict, ...]) -> JudgedGroup:
+    if not verdicts:
+        reason = "the group has no start offset in a topic that this user may describe"
+        return JudgedGroup(group, LagVerdict(None, reason), ())
+    return JudgedGroup(group, _summed_up(group, verdicts), verdicts)
+
+
+def _judged_unready(group: GroupLag) -> JudgedGroup:
+    """Return the verdict 'not-ready' for a streams group without tasks, whatever its lag."""
+    details = "; ".join(status.detail for status in group.statuses) or "the coordinator refuses the topology's topics"
+    verdict = LagVerdict("not-ready", f"no tasks are assigned: {details}")
+    partitions = tuple(verdict._replace(never=bool(entry.lag)) for entry in group.partitions)
+    return JudgedGroup(group, verdict._replace(never=bool(group.total)), partitions)
+
+
+def _with_held_back(verdict: LagVerdict, partitions: Iterable[PartitionLag]) -> LagVerdict:
+    """Return the verdict with a reason that names the open transaction that holds records back."""
+    held = [entry for entry in partitions if entry.held_back]
+    if not held or verdict.word == "blocked":
+        return verdict
+    count = sum(entry.held_back for entry in held)
+    named = sorted({str(entry.waits_for) for entry in held if entry.waits_for is not None}) or ["a transaction"]
+    more = f" and {len(named) - 1} more" if len(named) > 1 else ""
+    records = "1 newer record" if count == 1 else f"{count:,} newer records"
+    return verdict._replace(reason=f"{verdict.reason}; {records} cannot be read before the end of {named[0]}{more}")

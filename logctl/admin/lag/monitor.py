@@ -1,0 +1,135 @@
+"""Samples the lag of groups repeatedly, and gives the model what else it needs from the cluster."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Sequence
+from typing import Final
+
+from logctl.admin.groups.groups import FoundGroups, GroupSelection
+from logctl.admin.groups.lag_ages import AgedLags, TimeLagReader
+from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
+from logctl.admin.groups.lag_reading import lag_of_groups, times_for, with_transactions
+from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.lag.model import JudgedGroup, LagModel
+from logctl.admin.lag.past import complete_histories
+from logctl.admin.lag.probes import ClusterProbes
+from logctl.admin.lag.quotas import QuotaTracker, under_quota
+from logctl.admin.lag.rules import LagLimits
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.reading import together
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+
+_PROBE_EVERY_S: Final = 10.0
+
+
+class LagMonitor:
+    """Judges each group by its samples. `looks`: the number of samples. `topics`: as in `lag_of_groups`."""
+
+    def __init__(
+        self,
+        wanted: GroupSelection,
+        limits: LagLimits | None = None,
+        clock: Callable[[], float] = time.monotonic,
+        topics: Collection[str] | None = None,
+        fetch_limit: int | None = None,
+    ) -> None:
+        self.looks = 0
+        self._wanted, self._clock, self._topics = wanted, clock, topics
+        self._model = LagModel(limits)
+        self._ages = TimeLagReader(clock, fetch_limit)
+        self.batch_jobs: Collection[str] = ()
+        """The groups that are not stopped while they have no members."""
+        self.is_watcher = False
+        """Further samples will follow, so the first sample gives no verdict that needs confirmation."""
+        self.read_meanwhile: Callable[[Cluster, Sequence[GroupLag], Deadline], None] = lambda *_: None
+        """A caller's read that needs only the offsets of a sample. It runs together with the fetches of records."""
+        self._quotas, self._has_quotas = QuotaTracker(), False
+        self._next_probe_s = 0.0
+
+    def look(
+        self,
+        cluster: Cluster,
+        deadline: Deadline,
+        times: AgePrecision = AgePrecision.ESTIMATED,
+        *,
+        of_faults: bool = False,
+    ) -> FoundGroups:
+        """Take a sample, and return it. `times`: how precisely to read the ages of the oldest unread records.
+        `of_faults`: estimates are enough for the groups that kept up in the last sample, unless consumers have
+        quotas, which are compared with the sizes of records."""
+        try:
+            sample = lag_of_groups(cluster, self._wanted, deadline, times=AgePrecision.NONE, topics=self._topics)
+            at_s, wall_ms = self._clock(), now_ms()
+            lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
+            limit = deadline if times is AgePrecision.EXACT else deadline.at_most(deadline.left_s / 3)
+            aged, ahead, _ = together(
+                cluster,
+                lambda: self.read_ages(cluster, lags, limit, times, of_faults=of_faults),
+                lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(lags),
+                lambda: self.read_meanwhile(cluster, lags, deadline),
+            )
+            lags = aged.lags
+            if times is not AgePrecision.NONE:
+                lags = with_transactions(cluster, lags, deadline)
+        except LogctlError:
+            self.skip()
+            raise
+        if times is AgePrecision.EXACT and not of_faults:
+            sample.failures.update(aged.failures)
+        self.add(lags, at_s, wall_ms)
+        self.probe(lags, ClusterProbes(cluster, deadline, ahead))
+        return sample._replace(groups=lags)
+
+    def read_ages(
+        self,
+        cluster: Cluster,
+        lags: Sequence[GroupLag],
+        deadline: Deadline,
+        times: AgePrecision,
+        *,
+        of_faults: bool = False,
+    ) -> AgedLags:
+        """Return a new sample with its ages. The options are those of `look`."""
+        timelines = {name: history.timeline for name, history in self._model.histories.items()}
+        healthy = {lag.group.name for lag in lags if of_faults and not self._has_quotas and self._model.kept_up(lag)}
+        return self._ages.read(cluster, lags, deadline, times_for(self._wanted, times), timelines, healthy)
+
+    def add(self, lags: Sequence[GroupLag], at_s: float, wall_ms: int) -> None:
+        """Add a sample that was taken at `at_s` of the monitor's clock."""
+        self._model.add(at_s, lags, wall_ms)
+        self.looks += 1
+
+    def skip(self) -> None:
+        """Note that the cluster could not be read, so that this time does not count against the consumers."""
+        self._model.add(self._clock(), ())
+
+    def probe(self, lags: Sequence[GroupLag], probes: ClusterProbes) -> None:
+        """Read what explains the lag in the latest sample. A group's earlier commits are read once."""
+        at_s = self._clock()
+        complete_histories(self._model, probes, at_s)
+        running = [lag for lag in lags if lag.group.members and self._model.has_unread(lag)]
+        if self._model.has_rates(running) and at_s >= self._next_probe_s:
+            quotas = probes.consumer_quotas()
+            self._has_quotas, self._next_probe_s = bool(quotas), at_s + min(_PROBE_EVERY_S, self.looks)
+            limited = [self._model.judge(lag) for lag in under_quota(running, quotas)]
+            self._quotas.add(at_s, limited, self._model.histories, quotas, probes)
+
+    @property
+    def has_unread_past(self) -> bool:
+        """Return whether the last attempt to read a group's earlier commits has failed."""
+        return any(history.retry_s > self._clock() for history in self._model.histories.values())
+
+    def judge(self, lag: GroupLag) -> JudgedGroup:
+        """Return the verdicts on a group of the latest sample."""
+        return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))
+
+    def rejudge(self, judged: JudgedGroup, batch_jobs: Collection[str], is_watcher: bool) -> JudgedGroup:
+        """Return a result of `judge` as it would be with these `batch_jobs` and `is_watcher`. Both concern only groups
+        without members."""
+        lag = judged.found
+        is_job = lag.group.name in batch_jobs
+        if lag.group.members or (not is_job and all(verdict.is_confirmed for verdict in judged.partitions)):
+            return judged
+        return self._model.judge(lag, is_job, is_watcher)

@@ -1,1 +1,0 @@
-"""What a team keeps in its cluster: the topics, their documents, and the leases of running work."""

@@ -1,1 +1,0 @@
-"""Plans the steps of another machine again, so that their preview rests on the live cluster alone."""

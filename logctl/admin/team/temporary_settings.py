@@ -1,0 +1,76 @@
+"""Distinguishes an operator's topic settings from those that a compaction trigger or a trim sets for a while."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.compaction.cleaner_settings import (
+    TEMPORARY,
+    UNKNOWN_TRIGGER,
+    TopicSettings,
+    operator_settings,
+    triggers_in,
+)
+from logctl.admin.journal.cluster_plans import cluster_plans
+from logctl.admin.journal.history import JournalledPlan
+from logctl.admin.topics.trim_policy import open_trims
+from logctl.client.routing import Cluster
+from logctl.wire.primitives import uuid_text
+
+
+class Replaced(NamedTuple):
+    """`own`: the operator's values of the settings that now have temporary values. `plan_id` is empty if only the
+    values show a trigger."""
+
+    topic: str
+    plan_id: str
+    own: TopicSettings
+    command: str
+
+    @property
+    def sentence(self) -> str:
+        origin = f"plan {self.plan_id}" if self.plan_id else "`logctl compact trigger`"
+        return f"topic {self.topic} has temporary values of {origin} in {', '.join(self.own)}"
+
+    @property
+    def advice(self) -> str:
+        return f"if that change no longer runs, run `logctl {self.command}`"
+
+
+class TemporarySettings:
+    """The triggers and trims among these plans. `triggers_by_settings`: the cluster has no request for compaction."""
+
+    def __init__(self, records: Sequence[JournalledPlan] = (), *, triggers_by_settings: bool = False) -> None:
+        self._triggers, self._trims = triggers_in(records), open_trims(records)
+        self._triggers_by_settings = triggers_by_settings
+
+    @property
+    def topics(self) -> set[str]:
+        """The topics for which the plans have earlier values."""
+        return {*self._triggers, *(topic for topic, _ in self._trims)}
+
+    def plans_on(self, topic: str) -> list[str]:
+        """Return the ids of the plans that have earlier values of the topic."""
+        trims = [trim.plan_id for (name, _), trim in self._trims.items() if name == topic]
+        return [self._triggers[topic].plan_id, *trims] if topic in self._triggers else trims
+
+    def of(self, topic: Topic) -> Iterator[Replaced]:
+        """Yield what is replaced on a topic that was read with its settings."""
+        present = topic.configs or {}
+
+        def differing(own: TopicSettings) -> TopicSettings:
+            return {name: value for name, value in own.items() if value != present.get(name)}
+
+        looks_triggered = self._triggers_by_settings and TEMPORARY.items() <= present.items()
+        trigger = self._triggers.get(topic.name, UNKNOWN_TRIGGER if looks_triggered else None)
+        if trigger and (own := differing(operator_settings(present, trigger))):
+            yield Replaced(topic.name, trigger.plan_id, own, f"compact restore {topic.name}")
+        trim = self._trims.get((topic.name, uuid_text(topic.topic_id))) if self._trims else None
+        if trim and (own := differing(trim.own_settings(present))):
+            yield Replaced(topic.name, trim.plan_id, own, f"audit resume {trim.plan_id}")
+
+
+def read_temporary_settings(cluster: Cluster) -> TemporarySettings:
+    return TemporarySettings(cluster_plans(cluster), triggers_by_settings=not cluster.offers("CompactPartitions"))

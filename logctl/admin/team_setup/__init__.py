@@ -1,1 +1,0 @@
-"""Turns the shared journal on and off, and knows the rights of its users."""

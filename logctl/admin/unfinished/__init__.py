@@ -1,1 +1,0 @@
-"""Work that a process has left unfinished: its temporary settings, its author, and its closing."""
