@@ -26,13 +26,13 @@ from logctl.engine.simulation.machine_clock import MachineClock
 
 
 def drops_its_vote_at_restart(patch: pytest.MonkeyPatch) -> None:
-    genuine = metadata_room._read_state
+    genuine = metadata_room.read_election_state
 
     def read(*given: Any) -> ElectionState:
         state = genuine(*given)
-        return state._replace(epoch=max(given[2].leader_epoch, 0), leader_id=NO_NODE, voted_id=NO_NODE)
+        return state._replace(epoch=max(given[2], 0), leader_id=NO_NODE, voted_id=NO_NODE)
 
-    patch.setattr(metadata_room, "_read_state", read)
+    patch.setattr(metadata_room, "read_election_state", read)
 
 
 def commits_without_a_majority(patch: pytest.MonkeyPatch) -> None:
