@@ -57,7 +57,7 @@ from logctl.engine.listeners.settings import PROTOCOLS
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.log.log import Log
-from logctl.engine.quorum.raft import Timing
+from logctl.engine.quorum.raft_interface import Timing
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.meta_properties import JOINS, LOG_DISCARDED, Identity
 from logctl.tier.names import URL_SETTING

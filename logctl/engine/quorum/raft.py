@@ -28,11 +28,11 @@ Sources: KIP-595 (Raft for Kafka), KIP-996 (pre-vote), KIP-853. The records are 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
-from typing import Final, NamedTuple, Protocol, assert_never
+from typing import Final, assert_never
 
 from logctl.engine.quorum.election_state import ElectionState
 from logctl.engine.quorum.first_election import SKIPPED_EPOCHS, FirstElection
+from logctl.engine.quorum.leader_state import LeaderState, VoterProgress
 from logctl.engine.quorum.majority import ElectionOutcome, committed_offset, majority, outcome
 from logctl.engine.quorum.messages import (
     NO_NODE,
@@ -44,17 +44,15 @@ from logctl.engine.quorum.messages import (
     Vote,
     VoteAnswer,
 )
+from logctl.engine.quorum.raft_interface import LeaderChange, RaftLog, Ready, Timing
 from logctl.engine.quorum.roles import (
     NEXT,
-    OBSERVERS_KEPT,
     CandidateState,
     FollowerState,
-    LeaderState,
     ProspectiveState,
     ResignedState,
     Role,
     UnattachedState,
-    VoterProgress,
 )
 from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterSet
 
@@ -62,56 +60,6 @@ _SOON_MS: Final = 100
 """The longest delay until a voter that knows of the leader's end asks for votes, so that not all do so at once."""
 _LONGEST_ELECTION: Final = 8
 """In election timeouts."""
-
-
-class RaftLog(Protocol):
-    """The log, as the state machine reads it."""
-
-    @property
-    def end_offset(self) -> int:
-        """The next offset to be written."""
-
-    @property
-    def flushed_end(self) -> int:
-        """Everything below is on disk."""
-
-    @property
-    def last_epoch(self) -> int:
-        """The epoch of the last record; 0 for an empty log."""
-
-
-class Timing(NamedTuple):
-    """Apache's controller.quorum.*.timeout.ms."""
-
-    election_timeout_ms: int = 1000
-    fetch_timeout_ms: int = 2000
-    election_backoff_max_ms: int = 1000
-    first_election_wait_ms: int = 0  # see `first_election.py`; 0 gives plain Raft
-
-
-class LeaderChange(NamedTuple):
-    """The first record of a leader: its id, the voters, and those that voted for it."""
-
-    leader_id: int
-    epoch: int
-    voters: VoterSet
-    granting: tuple[int, ...]
-
-
-@dataclass(slots=True)
-class Ready:
-    """Actions, in this order."""
-
-    state: ElectionState | None = None  # on disk BEFORE anything below happens
-    leader_change: LeaderChange | None = None  # append this, in its epoch, before any other record of that epoch
-    messages: list[Envelope] = field(default_factory=list)
-    high_watermark: int | None = None  # everything below is committed
-    log_lines: list[str] = field(default_factory=list)  # sentences for the node's log
-
-    def __bool__(self) -> bool:
-        return bool(
-            self.state or self.leader_change or self.messages or self.log_lines or self.high_watermark is not None
-        )
 
 
 class RaftNode:
@@ -199,20 +147,10 @@ class RaftNode:
         self.voter_set = voters
         role = self.role
         if isinstance(role, LeaderState):
-            self._recount(role, now_ms)
+            role.change_voters(voters, self.node_id, now_ms)
+            self._commit(role)
         elif isinstance(role, ProspectiveState | CandidateState) and not self.is_voter:
             self._become_unattached(now_ms)
-
-    def _recount(self, leader: LeaderState, now_ms: int) -> None:
-        """Take over the progress of a new voter, which was an observer; a removed one is an observer now."""
-        known = {(voter, ANY_DIRECTORY): progress for voter, progress in leader.progress.items()} | leader.observers
-        leader.progress = {}
-        for voter in self.voter_set:
-            if voter.node_id != self.node_id:
-                found = known.get((voter.node_id, voter.directory_id)) or known.get((voter.node_id, ANY_DIRECTORY))
-                leader.observers.pop((voter.node_id, voter.directory_id), None)
-                leader.progress[voter.node_id] = found or VoterProgress(0, now_ms)
-        self._commit(leader)
 
     def tick(self, now_ms: int) -> None:
         """Do what is due."""
@@ -284,23 +222,11 @@ class RaftNode:
         role = self.role
         if not isinstance(role, LeaderState) or node_id < 0 or node_id == self.node_id:
             return
-        votes = self.voter_set.has(node_id, directory_id)
-        last = (
-            role.progress[node_id] if votes else role.observers.pop((node_id, directory_id), VoterProgress(0, now_ms))
-        )
-        end, caught_up_ms = self.log.end_offset, last.caught_up_ms
-        if offset >= end:
-            caught_up_ms = now_ms
-        elif 0 <= last.leader_end <= offset:
-            caught_up_ms = max(caught_up_ms, last.fetched_ms)
-        progress = VoterProgress(offset, now_ms, True, end, caught_up_ms)
-        if votes:
-            role.progress[node_id] = progress
+        if self.voter_set.has(node_id, directory_id):
+            role.voter_fetched(node_id, offset, self.log.end_offset, now_ms)
             self._commit(role)
         else:
-            role.observers[node_id, directory_id] = progress
-            while len(role.observers) > OBSERVERS_KEPT:
-                del role.observers[next(iter(role.observers))]
+            role.observer_fetched(node_id, directory_id, offset, self.log.end_offset, now_ms)
 
     def observers(self, now_ms: int, within_ms: int) -> dict[tuple[int, bytes], VoterProgress]:
         """Leader: the observers that have fetched lately, by node and directory."""
@@ -331,8 +257,7 @@ class RaftNode:
         """Leader: resign; the voter with the longest log may begin an election at once."""
         if not isinstance(self.role, LeaderState):
             return
-        progress = self.role.progress
-        successors = tuple(sorted(progress, key=lambda voter: (-progress[voter].offset, voter)))
+        successors = self.role.successors()
         for voter in successors:
             self._send(voter, EndEpoch(self.epoch, successors))
         role = ResignedState(self._election_deadline(now_ms), self.node_id)

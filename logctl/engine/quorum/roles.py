@@ -3,7 +3,7 @@
     unattached   knows no leader; may have voted in this epoch
     prospective  asks for pre-votes
     candidate    asks for votes in a new epoch, has voted for itself
-    leader       was elected; the only one in its epoch
+    leader       was elected; the only one in its epoch (`leader_state.py`)
     follower     knows the leader of its epoch and copies its log
     resigned     led this epoch until it stopped, restarted or lost its majority
 
@@ -17,9 +17,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
+from logctl.engine.quorum.leader_state import LeaderState
 from logctl.engine.quorum.messages import NO_NODE
-
-OBSERVERS_KEPT: Final = 1000
 
 
 @dataclass(slots=True)
@@ -47,29 +46,6 @@ class CandidateState:
     voted_id: int
     granted: set[int] = field(default_factory=set)
     rejected: set[int] = field(default_factory=set)
-
-
-@dataclass(slots=True)
-class VoterProgress:
-    """The position of another voter, and the time of its last fetch; before its first fetch, of the beginning of the
-    epoch."""
-
-    offset: int
-    fetched_ms: int
-    knows_leader: bool = False  # it has fetched or answered in this epoch
-    leader_end: int = -1  # where the leader's log ended when it last fetched; -1 before its first fetch
-    caught_up_ms: int = -1
-
-
-@dataclass(slots=True)
-class LeaderState:
-    """`epoch_start`: the offset of its LeaderChange record; nothing is committed before that is. `progress`: of the
-    other voters. `observers`: of nodes that fetch without a vote, by node and directory, the latest fetch last."""
-
-    deadline_ms: int
-    epoch_start: int
-    progress: dict[int, VoterProgress] = field(default_factory=dict)
-    observers: dict[tuple[int, bytes], VoterProgress] = field(default_factory=dict)
 
 
 @dataclass(slots=True)

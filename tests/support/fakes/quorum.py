@@ -12,7 +12,8 @@ from collections import deque
 
 from logctl.engine.quorum.election_state import ElectionState
 from logctl.engine.quorum.messages import BeginEpoch, BeginEpochAnswer, EndEpoch, Envelope, Message, Vote, VoteAnswer
-from logctl.engine.quorum.raft import RaftNode, Timing
+from logctl.engine.quorum.raft import RaftNode
+from logctl.engine.quorum.raft_interface import Timing
 from logctl.engine.quorum.voters import VoterSet
 
 TIMING = Timing(election_timeout_ms=1000, fetch_timeout_ms=2000, election_backoff_max_ms=1000)

@@ -30,7 +30,7 @@ from logctl.wire.messages.describe_quorum import (
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
-    from logctl.engine.quorum.roles import VoterProgress
+    from logctl.engine.quorum.leader_state import VoterProgress
     from logctl.engine.quorum.voters import VoterNode
 
 API_KEY = 55

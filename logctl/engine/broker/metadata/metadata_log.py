@@ -78,7 +78,8 @@ from logctl.engine.log.segment import OpenFiles
 from logctl.engine.quorum.election_state import FILE_NAME as STATE_FILE
 from logctl.engine.quorum.election_state import ElectionState, encode_state
 from logctl.engine.quorum.messages import NO_NODE, Envelope
-from logctl.engine.quorum.raft import LeaderChange, RaftNode, Ready, Timing
+from logctl.engine.quorum.raft import RaftNode
+from logctl.engine.quorum.raft_interface import LeaderChange, Ready, Timing
 from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterHistory, VoterSet
 from logctl.wire import errors
 from logctl.wire.errors import WireError

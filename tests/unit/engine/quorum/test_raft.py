@@ -8,9 +8,10 @@ import pytest
 from support.fakes.quorum import Quorum
 
 from logctl.engine.quorum.election_state import DamagedState, ElectionState, decode_state, encode_state
+from logctl.engine.quorum.leader_state import LeaderState
 from logctl.engine.quorum.majority import ElectionOutcome, committed_offset, majority, outcome
 from logctl.engine.quorum.messages import BeginEpoch, Envelope, Vote, VoteAnswer
-from logctl.engine.quorum.roles import FollowerState, LeaderState, ResignedState, UnattachedState
+from logctl.engine.quorum.roles import FollowerState, ResignedState, UnattachedState
 
 
 def play(text: str) -> str:
