@@ -76,7 +76,7 @@ def serves_unflushed_records(patch: pytest.MonkeyPatch) -> None:
     def written(self: Replica, now_ms: int) -> None:
         genuine(self, now_ms)
         self.high_watermark = self.log.written_end
-        self._waiting.mark(self)
+        self.waiting.mark(self)
 
     patch.setattr(Replica, "written", written)
 

@@ -13,6 +13,7 @@ from support.fakes.planted import Plant
 
 from logctl.engine.broker.coordinators.partition import CoordinatorPartition
 from logctl.engine.broker.handlers import fetch
+from logctl.engine.broker.partitions import leadership
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.replication.fetcher import Fetcher, PartitionFetchState
 from logctl.engine.broker.replication.followers import Followers
@@ -31,15 +32,15 @@ from logctl.wire.messages.fetch import EpochEndOffset
 
 def truncates_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
     """KIP-101: a follower of a new leader truncates its log to its own high watermark, without OffsetForLeaderEpoch."""
-    genuine = Replica.follow
+    genuine = leadership.follow
 
-    def follow(self: Replica, partition: Any) -> None:
-        begins = self.leader_epoch != partition.leader_epoch
-        genuine(self, partition)
-        if begins and self.awake and not self.fenced:
-            self.cut(max(self.high_watermark, self.log.start_offset))
+    def follow(replica: Replica, partition: Any) -> None:
+        begins = replica.leader_epoch != partition.leader_epoch
+        genuine(replica, partition)
+        if begins and replica.awake and not replica.fenced:
+            replica.cut(max(replica.high_watermark, replica.log.start_offset))
 
-    patch.setattr(Replica, "follow", follow)
+    patch.setattr(leadership, "follow", follow)
 
 
 def fetches_before_it_has_flushed(patch: pytest.MonkeyPatch) -> None:
@@ -104,7 +105,7 @@ def counts_unflushed_records(patch: pytest.MonkeyPatch) -> None:
             end = min(end, self.leader_high_watermark)
         if end > self.high_watermark:
             self.high_watermark = end
-            self._waiting.stir(self)
+            self.waiting.stir(self)
 
     patch.setattr(Replica, "_advance", advance)
 
@@ -171,19 +172,19 @@ def counts_when_too_few_are_in_sync(patch: pytest.MonkeyPatch) -> None:
 def keeps_follower_positions_of_another_epoch(patch: pytest.MonkeyPatch) -> None:
     """KIP-320, third rule: what followers had in an earlier epoch, they may have cut since."""
 
-    def begin_reign(self: Replica) -> None:
-        if self.awake:
-            self._drop_staged()
-            self.epoch_start = self.log.end_offset
+    def begin_epoch(replica: Replica) -> None:
+        if replica.awake:
+            replica.drop_staged()
+            replica.epoch_start = replica.log.end_offset
 
-    def follow(self: Replica, partition: Any) -> None:
-        kept = self.followers
-        genuine(self, partition)
-        self.followers = kept
+    def follow(replica: Replica, partition: Any) -> None:
+        kept = replica.followers
+        genuine(replica, partition)
+        replica.followers = kept
 
-    genuine = Replica.follow
-    patch.setattr(Replica, "_begin_reign", begin_reign)
-    patch.setattr(Replica, "follow", follow)
+    genuine = leadership.follow
+    patch.setattr(leadership, "_begin_epoch", begin_epoch)
+    patch.setattr(leadership, "follow", follow)
 
 
 def adds_followers_before_the_epoch_start(patch: pytest.MonkeyPatch) -> None:
@@ -218,26 +219,26 @@ def ignores_leader_epochs(patch: pytest.MonkeyPatch) -> None:
 def ignores_its_successor(patch: pytest.MonkeyPatch) -> None:
     """A deposed leader goes on answering, with the old positions of its followers."""
 
-    def follow(self: Replica, partition: Any) -> None:
-        if self.refusal or partition.leader < 0:
-            genuine(self, partition)
+    def follow(replica: Replica, partition: Any) -> None:
+        if replica.refusal or partition.leader < 0:
+            genuine(replica, partition)
 
-    genuine = Replica.follow
-    patch.setattr(Replica, "follow", follow)
+    genuine = leadership.follow
+    patch.setattr(leadership, "follow", follow)
 
 
 # Producers and groups.
 
 
 def drops_producers_at_failover(patch: pytest.MonkeyPatch) -> None:
-    genuine = Replica._begin_reign
+    genuine = leadership._begin_epoch
 
-    def begin_reign(self: Replica) -> None:
-        genuine(self)
-        if self.awake:
-            self.log.producers = ProducerStates()
+    def begin_epoch(replica: Replica) -> None:
+        genuine(replica)
+        if replica.awake:
+            replica.log.producers = ProducerStates()
 
-    patch.setattr(Replica, "_begin_reign", begin_reign)
+    patch.setattr(leadership, "_begin_epoch", begin_epoch)
 
 
 def keeps_one_batch_of_five(patch: pytest.MonkeyPatch) -> None:

@@ -265,9 +265,9 @@ class Fetching:
         elif wanted.replica is not replica:
             wanted.watch(session, replica)
         if replica.outline is not None and session is not None and self.follower != _NOT_A_REPLICA:
-            if replica.has_nothing_for(asked.fetch_offset, asked.last_fetched_epoch):
+            if replica.outline.has_nothing_for(asked.fetch_offset, asked.last_fetched_epoch):
                 return self._data_from_outline(replica, wanted)
-            if replica.has_less_for(asked.fetch_offset, asked.last_fetched_epoch):
+            if replica.outline.has_less_for(asked.fetch_offset, asked.last_fetched_epoch, replica.leader_epoch):
                 parting = EpochEndOffset(replica.outline.last_epoch, replica.outline.end_offset)
                 return PartitionData(asked.partition, diverging_epoch=parting, aborted_transactions=None, records=b"")
         if asked.last_fetched_epoch >= 0:

@@ -25,7 +25,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.engine.broker.partitions.log_dir_moves import UNLIMITED
 from logctl.engine.broker.partitions.log_dirs import METADATA_FOLDER, LogDir, LogPosition
-from logctl.engine.broker.partitions.replica import Outline
+from logctl.engine.broker.partitions.outline import Outline
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.names import INTERNAL_TOPICS, SHARE_STATE_TOPIC
 from logctl.engine.controller.topic_configs import TopicConfigReader, typed_overrides

@@ -1,8 +1,8 @@
 """One replica of a partition on this node: its log, its leader and its high watermark.
 
-`replica_manager.py` creates replicas from the image and calls them when leadership (`lead`, `follow`) or configs
-(`configure`) change, when the partition is deleted (`close_off`), and when its disk failed (`fence`). Handlers only
-call `append`, `read` and methods that change nothing.
+`replica_manager.py` creates replicas from the image and calls them when configs change (`configure`) or the partition
+is deleted (`close_off`). A failed disk leads to `fence`, and `leadership.py` makes a replica the leader or a follower.
+Handlers only call `append`, `read` and methods that change nothing.
 
 The log is opened when it is first asked for (`partitions/log_loader.py` says why). Until then the slots that it fills
 are empty, and the replica is a `_ClosedReplica`, whose `__getattr__` opens it. An open replica has no `__getattr__`,
@@ -18,7 +18,7 @@ restart it begins where the checkpoint has it.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partitions.arrival_times import ArrivalTimes
 from logctl.engine.broker.partitions.delayed_produce import PendingBatches
@@ -33,25 +33,15 @@ from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.outline import Outline
     from logctl.engine.broker.partitions.pending_writes import Appends
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
-    from logctl.engine.controller.image import PartitionRegistration
     from logctl.engine.log.log import Appended, Log
     from logctl.engine.log.remote_part import RemotePart
     from logctl.engine.log.summary import LogSummary
 
 NOBODY = -1
 _FROM_THE_LOG: Final = ("durable", "epoch_start", "high_watermark", "log", "short_of_isr")
-
-
-class Outline(NamedTuple):
-    """What is known of a log that is not open: all of it is durable, and lies below the high watermark."""
-
-    start_offset: int
-    end_offset: int
-    last_epoch: int
-    last_record_epoch: int
-    """Lower than `last_epoch` if this node has led without appending."""
 
 
 class Replica(WatchKey):
@@ -62,7 +52,6 @@ class Replica(WatchKey):
         "_open",
         "_pending_batches",
         "_staged",
-        "_waiting",
         "arrivals",
         "awake",
         "closed_at",
@@ -90,6 +79,7 @@ class Replica(WatchKey):
         "summary",
         "topic",
         "topic_id",
+        "waiting",
     )
 
     def __init__(
@@ -146,7 +136,7 @@ class Replica(WatchKey):
         """How often staged batches did not reach the file."""
         self.flush_every_batch = flush_every_batch
         self._appends = appends
-        self._waiting = waiting
+        self.waiting = waiting
         self._open = open_log
         self._staged = False
         self._pending_batches: PendingBatches | None = None
@@ -165,7 +155,7 @@ class Replica(WatchKey):
         committed = max(log.local_start_offset, min(self.known_mark, own_end))
         self.high_watermark = own_end if self.size == 1 else committed
         self.epoch_start = log.end_offset
-        self._check_epochs()
+        self.verify_epochs()
         if self.followers is not None:
             log.begin_epoch(self.leader_epoch)
         if self.size > 1:
@@ -173,7 +163,7 @@ class Replica(WatchKey):
 
     def rest(self) -> None:
         """Close the log; the next access opens it again. A flush of it may be under way."""
-        self._drop_staged()
+        self.drop_staged()
         self._appends.forget_log(self, self.log)
         self.log.close(clean=False)
         self.known_mark, self.closed_at = self.high_watermark, self.log.recovery_point
@@ -184,52 +174,7 @@ class Replica(WatchKey):
 
     # What the image says.
 
-    def lead(self, leader_id: int, partition: PartitionRegistration, now_ms: int) -> None:
-        """This node (`leader_id`) leads."""
-        begins = self.leader_id != leader_id or self.leader_epoch != partition.leader_epoch
-        self.leader_id, self.leader_epoch = leader_id, partition.leader_epoch
-        self.isr, self.size = partition.isr, len(partition.replicas)
-        self._check_epochs()
-        if begins:
-            self._begin_reign()
-        if self.refusal != errors.KAFKA_STORAGE_ERROR and not self.is_held:
-            self.refusal = errors.NONE
-        self._know_followers(partition, now_ms)
-        self.configure()
-        if self.awake:
-            self._advance()
-        self._waiting.stir(self)
-
-    def _begin_reign(self) -> None:
-        self.followers, self.leader_high_watermark = None, UNKNOWN
-        self._fail_pending(errors.NOT_LEADER_OR_FOLLOWER)
-        if self.awake:
-            self._drop_staged()
-            self.epoch_start = self.log.end_offset
-
-    def _know_followers(self, partition: PartitionRegistration, now_ms: int) -> None:
-        if len(partition.replicas) == 1:
-            self.followers = None
-            return
-        if self.followers is None:
-            self.followers = Followers(self.leader_id)
-            if self.awake:
-                self.log.begin_epoch(self.leader_epoch)
-        self.followers.arrange(partition.replicas, partition.isr, partition.partition_epoch, now_ms)
-
-    def follow(self, partition: PartitionRegistration) -> None:
-        """Another node leads (or none: -1)."""
-        if self.leader_epoch != partition.leader_epoch:
-            self.followers, self.leader_high_watermark = None, UNKNOWN
-        self.leader_id, self.leader_epoch, self.is_held = partition.leader, partition.leader_epoch, False
-        self.isr, self.size = partition.isr, len(partition.replicas)
-        self._check_epochs()
-        if self.refusal != errors.KAFKA_STORAGE_ERROR:
-            self.refusal = errors.NOT_LEADER_OR_FOLLOWER
-        self._fail_pending(errors.NOT_LEADER_OR_FOLLOWER)
-        self._waiting.stir(self)
-
-    def _check_epochs(self) -> None:
+    def verify_epochs(self) -> None:
         """Have the log scrubbed at once if recovery or the partition's epoch contradicts its leader epochs."""
         if not self.awake:
             return
@@ -238,18 +183,8 @@ class Replica(WatchKey):
         if epochs.is_doubted and epochs.disputed_batch is None:
             self._appends.doubted[self] = None
 
-    def hold(self) -> None:
-        """Refuse the requests to this leader until `release`, with an error that every client retries."""
-        self.is_held, self.refusal = True, self.refusal or errors.NOT_LEADER_OR_FOLLOWER
-
-    def release(self) -> None:
-        if self.is_held and self.refusal == errors.NOT_LEADER_OR_FOLLOWER:
-            self.refusal = errors.NONE
-            self._waiting.stir(self)
-        self.is_held = False
-
-    def _drop_staged(self) -> None:
-        """Copies of an earlier leader's that are not in the file yet: nothing was acknowledged for them."""
+    def drop_staged(self) -> None:
+        """Discard the batches that are not in the file yet; none of them was acknowledged."""
         if self._staged:
             self._appends.staged.remove(self)
             self.discarded()
@@ -261,12 +196,12 @@ class Replica(WatchKey):
         config = self.log.config
         if self.log.has_remote_part and not config.remote_storage_enable:
             self.log.delete_before(self.log.local_start_offset)
-            self._waiting.stir(self)
+            self.waiting.stir(self)
         self.durable = self.flush_every_batch or config.flush_messages == 1
         # A minimum above the number of replicas can never be met; Apache caps it, and so do we.
         self.short_of_isr = len(self.isr) < min(config.min_insync_replicas, self.size)
         if self.short_of_isr:
-            self._fail_pending(errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+            self.fail_pending(errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
 
     @property
     def removed(self) -> bool:
@@ -275,20 +210,20 @@ class Replica(WatchKey):
     def close_off(self) -> None:
         """The partition is deleted here: requests that wait for it fail."""
         self.refusal = errors.UNKNOWN_TOPIC_OR_PARTITION
-        self._fail_pending(self.refusal)
+        self.fail_pending(self.refusal)
         if self._pending_batches is not None:
-            self._waiting.forget_pending(self._pending_batches)
+            self.waiting.forget_pending(self._pending_batches)
         if self.awake:
             self._appends.forget(self)
-        self._waiting.stir(self)
+        self.waiting.stir(self)
 
     def fence(self) -> None:
         """The disk under this log failed: nothing more is read from it or acknowledged."""
         self.refusal = errors.KAFKA_STORAGE_ERROR
-        self._fail_pending(self.refusal)
+        self.fail_pending(self.refusal)
         if self.awake:
             self._appends.forget(self)
-        self._waiting.stir(self)
+        self.waiting.stir(self)
 
     def exchange(self, log: Log) -> Log:
         """The log has moved: `log` holds the same records, all of them durable. Returns the old one."""
@@ -394,7 +329,7 @@ class Replica(WatchKey):
         self._staged = False
         log = self.log
         if self.followers is not None:
-            self._waiting.stir(self)
+            self.waiting.stir(self)
         if self.durable:
             self._appends.dirty.add(log)
             return
@@ -412,7 +347,7 @@ class Replica(WatchKey):
         if self._pending_batches is not None:
             lost = WireError(errors.KAFKA_STORAGE_ERROR, "The batch could not be written to disk")
             self._pending_batches.fail_from(self.log.end_offset, lost)
-        self._waiting.stir(self)
+        self.waiting.stir(self)
 
     def flushed(self) -> None:
         """The log's `flushed_end` has moved."""
@@ -426,9 +361,9 @@ class Replica(WatchKey):
         """Decide this one (`partitions/delayed_produce.py`) as soon as it is known what becomes of its batch."""
         pending = self._pending_batches
         if pending is None:
-            pending = self._pending_batches = PendingBatches(self._waiting.decided)
-        if not pending or batch.deadline_ms < self._waiting.pending_due_ms:
-            self._waiting.track_pending(pending, batch.deadline_ms)
+            pending = self._pending_batches = PendingBatches(self.waiting.decided)
+        if not pending or batch.deadline_ms < self.waiting.pending_due_ms:
+            self.waiting.track_pending(pending, batch.deadline_ms)
         pending.add(batch)
         if batch.last_offset < self.high_watermark:
             self._complete_pending()
@@ -437,7 +372,8 @@ class Replica(WatchKey):
         assert self._pending_batches is not None
         self._pending_batches.complete_below(self.high_watermark)
 
-    def _fail_pending(self, code: int) -> None:
+    def fail_pending(self, code: int) -> None:
+        """Fail all produce responses that wait for other replicas, with this error code."""
         if self._pending_batches:
             self._pending_batches.fail_all(WireError(code))
 
@@ -460,21 +396,6 @@ class Replica(WatchKey):
             return self.outline.end_offset
         return max(self.high_watermark, self.epoch_start)
 
-    def has_nothing_for(self, offset: int, last_epoch: int) -> bool:
-        """Whether it is known without opening the log that a follower which asks so has the same log to its end."""
-        outline = self.outline
-        if outline is None or offset != outline.end_offset:
-            return False
-        return not offset or last_epoch == outline.last_epoch
-
-    def has_less_for(self, offset: int, last_epoch: int) -> bool:
-        """Whether it is known in the same way that the follower knows a leader epoch in which nothing was written here:
-        the logs part at the end of both."""
-        outline = self.outline
-        if outline is None or offset != outline.end_offset:
-            return False
-        return 0 <= outline.last_epoch < last_epoch < self.leader_epoch
-
     def _advance(self) -> None:
         """Some member has more than before, or fewer count: look how far all of them are."""
         end = self.log.flushed_end if self.durable else self.log.written_end
@@ -486,7 +407,7 @@ class Replica(WatchKey):
             end = min(end, self.leader_high_watermark)
         if end > self.high_watermark:
             self.high_watermark = end
-            self._waiting.mark(self)
+            self.waiting.mark(self)
             if self._pending_batches:
                 self._complete_pending()
 
@@ -496,7 +417,7 @@ class Replica(WatchKey):
         if progress is None:
             raise WireError(errors.NOT_LEADER_OR_FOLLOWER, f"Broker {broker_id} holds no replica of this partition")
         if start_offset != progress.start_offset:
-            self._waiting.stir(self)
+            self.waiting.stir(self)
         moved = offset != progress.offset
         outline = self.outline
         end = outline.end_offset if outline is not None else self.log.written_end
@@ -531,19 +452,19 @@ class Replica(WatchKey):
 
     def cut(self, offset: int, stray: str | None = None) -> None:
         """Truncate the log durably, as `LogTruncation.truncate_to` does. Raises DiskFault."""
-        self._drop_staged()
+        self.drop_staged()
         self.log.truncation.truncate_to(offset, stray)
         self.high_watermark = min(self.high_watermark, self.log.end_offset)
 
     def begin_anew(self, offset: int, now_ms: int) -> None:
         """The leader has nothing below `offset` any more. Durable on return. Raises DiskFault."""
-        self._drop_staged()
+        self.drop_staged()
         self.log.truncation.truncate_fully_at(offset, self._appends.wall.at(now_ms))
         self.high_watermark = offset
 
     def restart_behind(self, part: RemotePart, now_ms: int) -> None:
         """The log continues behind these records in remote storage. Durable on return. Raises DiskFault."""
-        self._drop_staged()
+        self.drop_staged()
         self.log.truncation.restart_behind(part, self._appends.wall.at(now_ms))
         self.high_watermark = self.epoch_start = part.end_offset
         if self.followers is not None:

@@ -20,6 +20,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from logctl.engine.broker.partitions import leadership
 from logctl.engine.broker.partitions.checkpoints import LogCheckpoints, ReplicaLocation
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplicas
 from logctl.engine.broker.partitions.log_dir_moves import LogDirMove, LogDirMoves
@@ -219,9 +220,9 @@ class ReplicaManager:
         if partition.leader == self._node_id:
             if replica.leader_id != self._node_id and replica.awake:
                 self._run_logging_faults(partial(_take_back, replica))
-            replica.lead(self._node_id, partition, self._now_ms)
+            leadership.lead(replica, self._node_id, partition, self._now_ms)
         else:
-            replica.follow(partition)
+            leadership.follow(replica, partition)
         if self.damages.may_be_replaced(replica, partition):
             self._begin_anew(replica, partition)
         elif self.losses.end((replica.topic_id, replica.partition), partition):

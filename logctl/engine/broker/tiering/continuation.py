@@ -1,7 +1,7 @@
 """Continuing a leader's log behind the remote segments that it lacks.
 
 A log ends below its remote segments after the loss of its folder or of unflushed records, and after an unclean
-election. New records would take offsets that the store has. So a new leader serves nothing (`Replica.hold`) until it
+election. New records would take offsets that the store has. So a new leader serves nothing (`leadership.hold`) until it
 has compared its log with the catalogue. That takes no time if the catalogue is loaded and the log is long enough.
 
 Otherwise the log restarts behind the newest remote segment, as a new follower does. Its local segments are set aside,
@@ -16,6 +16,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, cast
 
+from logctl.engine.broker.partitions import leadership
 from logctl.engine.broker.tiering import blocks
 from logctl.engine.broker.tiering.follower_restart import read_remote_part
 from logctl.engine.broker.tiering.segment_check import OtherRecords, StoredFile
@@ -73,7 +74,7 @@ class LogContinuation:
         known = home.catalogue[self._partition.key]
         has_segments = known.finished or known.copying
         if not home.is_current or (has_segments and (not replica.awake or self._next_step(known))):
-            replica.hold()
+            leadership.hold(replica)
             self._partition.wake()
 
     def advance(self, now_ms: int) -> None:
@@ -192,7 +193,7 @@ class LogContinuation:
         self._partition.wake()
 
     def _release(self) -> None:
-        self._replica.release()
+        leadership.release(self._replica)
         self.fault.succeeded()
         self.abort_lost_transactions()
 

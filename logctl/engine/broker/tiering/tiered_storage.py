@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.common.errors import LogctlError
 from logctl.engine.broker.auto_creation import create_missing
 from logctl.engine.broker.jobs import JobPool, JobRunner
+from logctl.engine.broker.partitions import leadership
 from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.tiering.deletion import SegmentDeletion
 from logctl.engine.broker.tiering.faults import TaskFault
@@ -232,7 +233,7 @@ class TieredStorage:
         if replica.fenced or not self._is_tiered(replica):
             if (partition := self.partitions.pop(replica, None)) is not None:
                 partition.uploader.stop()
-            replica.release()
+            leadership.release(replica)
             return
         partition = self.partition_of(replica)
         partition.continuation.begin()

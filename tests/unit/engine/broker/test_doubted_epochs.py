@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from support.fakes.in_memory_replicas import InMemoryReplicas
 
+from logctl.engine.broker.partitions import leadership
+
 
 def replicated() -> InMemoryReplicas:
     room = InMemoryReplicas()
@@ -29,8 +31,8 @@ def test_a_leader_in_doubt_lets_no_follower_truncate() -> None:
 def test_an_epoch_above_the_partitions_is_doubted() -> None:
     room = replicated()
     replica = room.nodes[2].replica
-    replica.follow(room.partition)
+    leadership.follow(replica, room.partition)
     assert not replica.log.epochs.is_doubted
     replica.log.epochs.assign(256, 2)
-    replica.follow(room.partition)
+    leadership.follow(replica, room.partition)
     assert replica.log.epochs.is_doubted
