@@ -365,13 +365,13 @@ class Broker:
     def write_failed(self, log: Log, fault: DiskFault) -> bool:
         """The disk did not take an append; returns whether the log's directory must be closed."""
         directory = self.replicas.directory_of(log)
-        return log.failed is not None or directory is None or not self.replicas.tolerates(directory, fault)
+        return log.failed is not None or directory is None or not self.replicas.faults.tolerates(directory, fault)
 
     def log_dir_failed(self, log: Log, fault: DiskFault) -> None:
         """The disk under a log failed: its directory is closed, and the metadata log with it when it lies there."""
         directory = self.replicas.directory_of(log)
         if directory is not None:
-            self.replicas.fail(directory, fault)
+            self.replicas.faults.fail(directory, fault)
             self.lifecycle.send_heartbeat_soon()
         if log is self.metadata.log or (directory and self.replicas.directory_of(self.metadata.log) is directory):
             self.metadata.on_flush_failed(fault)

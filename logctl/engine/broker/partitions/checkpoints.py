@@ -19,6 +19,7 @@ from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.log.disk import DiskFault
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.directory_faults import DirectoryFaults
     from logctl.engine.broker.partitions.pending_writes import Appends
 
 _PORTION: Final = 16
@@ -45,11 +46,13 @@ class LogCheckpoints:
         directories: Sequence[LogDir],
         locations: Mapping[tuple[str, int], ReplicaLocation],
         appends: Appends,
+        faults: DirectoryFaults,
         log_event: Callable[[str, str], None],
     ) -> None:
         self._directories = directories
         self._locations = locations
         self._appends = appends
+        self._faults = faults
         self._log_event = log_event
         self._waiting: deque[ReplicaLocation] | None = None
         """Those that this round has not come to; None between two rounds."""
@@ -150,6 +153,22 @@ class LogCheckpoints:
         """Note where the logs of these replicas begin, so that a crash does not move it back. Raises DiskFault."""
         for directory in dict.fromkeys(map(self._directory_of, moved)):
             directory.save_start_offsets(self.bounds(directory))
+
+    def lower_to_log_end(self, location: ReplicaLocation) -> None:
+        """Lower the checkpoints of a log that a crash or a loss has left shorter than they say."""
+        replica, directory = location
+        end_offset = replica.log.flushed_end if replica.awake else directory.recovery_point(location.place)
+        if directory.lower(location.place, end_offset):
+            try:
+                directory.save_corrections()
+            except DiskFault as fault:
+                self._faults.fail_at(location, fault)
+
+    def save_corrections(self) -> None:
+        """Write the corrected checkpoints. After a failure, the next folder made in the directory tries again."""
+        for directory in self._directories:
+            if not directory.failed:
+                self._faults.attempt(directory.save_corrections)
 
     def raise_start_offsets(self, wanted: Mapping[Replica, int]) -> set[Replica]:
         """Let these logs begin at these offsets, once that is on disk. Returns the replicas whose disk has refused;

@@ -96,7 +96,7 @@ class DamagedReplicas:
         try:
             directory.check_mounted()
         except DiskFault as fault:
-            self._replicas.fail(directory, fault)
+            self._replicas.faults.fail(directory, fault)
             return
         try:
             log = replica.log

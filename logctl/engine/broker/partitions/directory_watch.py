@@ -94,7 +94,7 @@ class DirectoryWatch:
         if directory is None or fault.path.startswith(broker.metadata.log.path):
             broker.metadata.on_flush_failed(fault)
         else:
-            broker.replicas.fail(directory, fault)
+            broker.replicas.faults.fail(directory, fault)
             broker.lifecycle.send_heartbeat_soon()
 
     @property
@@ -119,7 +119,7 @@ class DirectoryWatch:
             return
         home, fault = self.directories[0], self._broker.metadata.log.failed
         if fault is not None:
-            self._broker.replicas.fail(home, fault)
+            self._broker.replicas.faults.fail(home, fault)
         if not self._has_closed and self._is_any_closed():
             self._has_closed = True
             self._probe_ms = now_ms + self._next_pause_ms(now_ms)

@@ -382,7 +382,7 @@ class LogCleaner:
         except DiskFault as fault:
             self._fail(task, fault, now_ms)
             if task.log.failed is not None:
-                self._replicas.fail(task.directory, fault)
+                self._replicas.faults.fail(task.directory, fault)
             return
         if replaced:
             self._replicas.retention.purge_later(task.log)

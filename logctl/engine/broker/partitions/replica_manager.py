@@ -3,7 +3,7 @@
 `start` opens every partition that the image assigns to this node, wherever its log lies, and `apply` carries out each
 change of the image: new partitions get a log, deleted ones are removed (`partitions/log_removals.py`), changed
 configs reach the logs that run, a new leader or in-sync set reaches the replica.
-Logs are opened late (`partitions/log_loader.py`).
+Logs are opened late (`partitions/lazy_logs.py`), and `partitions/directory_faults.py` handles failing disks.
 
 `tick` does periodic work: folders for new logs, retention, checkpoints, removals. Work for thousands of logs is done in
 portions, with requests served in between; the start as well (`starting`). Until that is complete, no checkpoints are
@@ -18,11 +18,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.partitions import leadership
 from logctl.engine.broker.partitions.checkpoints import LogCheckpoints, ReplicaLocation
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplicas
+from logctl.engine.broker.partitions.directory_faults import DirectoryFaults
+from logctl.engine.broker.partitions.lazy_logs import LazyLogs
 from logctl.engine.broker.partitions.log_dir_moves import LogDirMove, LogDirMoves
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.broker.partitions.log_loader import LogLoader, LogSettings, log_defaults
@@ -34,7 +36,6 @@ from logctl.engine.controller.delta import Delta
 from logctl.engine.controller.image import LOST_DIRECTORY, Image, PartitionRegistration, ResourceType, TopicImage
 from logctl.engine.log.disk import Disk, DiskFault, sync_volume
 from logctl.engine.log.log import Log, OpenFiles
-from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
@@ -45,8 +46,6 @@ _PORTION: Final = 64
 """Logs that one tick looks at: a few milliseconds."""
 MANY_OPEN_LOGS = 1000
 """In one directory. With more, an orderly stop writes no index files and snapshots for small logs."""
-
-Result = TypeVar("Result")
 
 
 class ReplicaManager:
@@ -79,22 +78,23 @@ class ReplicaManager:
         self._by_id: dict[tuple[bytes, int], Replica] = {}
         self._openings = LogLoader(disk, self.files, self._defaults, log_event, new_id)
         self._now_ms = 0
-        self._is_only_broker = True
-        self._unmade: dict[Replica, None] = {}
-        """Replicas whose folder does not exist yet."""
-        self.removals = LogRemovals(disk, self._run_logging_faults, new_id)
-        self._opener = self._open_log
-        """One bound method for all replicas."""
-        self.retention = LogRetention(self._by_name, self._openings, waiting, self.wall, log_event)
         self.moves = LogDirMoves(disk, self.files, appends, log_event, new_id, self._moved)
+        self.faults = DirectoryFaults(self._by_name, self.moves, log_event)
+        self.removals = LogRemovals(disk, self.faults.attempt, new_id)
+        self.retention = LogRetention(self._by_name, self._openings, waiting, self.wall, log_event)
         self.unreported: dict[tuple[bytes, int], bytes] = {}
         """(topic id, partition) -> directory id of replicas that lie where the image does not have them yet."""
         self.losses = LostReplicas(node_id)
         self.config_of = self._openings.config
         self.damages = DamagedReplicas(node_id, self, log_event)
+        self._logs = LazyLogs(
+            node_id, self._by_name, self._openings, self.faults, self.damages, lambda: self.wall.at(self._now_ms)
+        )
+        self._opener = self._logs.open
+        """One bound method for all replicas."""
         self.changed_roles: dict[Replica, None] | None = None
         """Replicas with another leader than before, or removed ones, for the `IsrManager`."""
-        self.notes = LogCheckpoints(self.directories, self._by_name, appends, log_event)
+        self.notes = LogCheckpoints(self.directories, self._by_name, appends, self.faults, log_event)
         self.is_started = False
         self.topic_ids_at_start: frozenset[bytes] = frozenset()
         self._retention_due_ms = 0
@@ -129,14 +129,14 @@ class ReplicaManager:
 
     def starting(self, image: Image, now_ms: int, metadata_dir: str | None = None) -> Iterator[None]:
         """The same, a portion at a time. `metadata_dir` is the log directory that holds the metadata log."""
-        self._now_ms, self._is_only_broker = now_ms, len(image.brokers) < 2
+        self._now_ms, self.faults.is_only_broker = now_ms, len(image.brokers) < 2
         self.topic_ids_at_start = frozenset(image.topic_names)
         self._openings.follow(image)
         self.losses.begin(image)
         lying = yield from self._openings.find(self.directories, image, self._node_id, metadata_dir)
         for directory in self.directories:
             if not directory.clean and sum(one is directory for one in lying.values()) > _PORTION:
-                directory.is_synced = bool(self._run_logging_faults(partial(sync_volume, self._disk, directory.path)))
+                directory.is_synced = bool(self.faults.attempt(partial(sync_volume, self._disk, directory.path)))
             for path in directory.leaving():
                 self.removals.remove_at(now_ms, path)
             for note in directory.notes:
@@ -152,7 +152,7 @@ class ReplicaManager:
                 self._open(topic, number, partition, lying.pop(LogPosition(topic.name, number), None))
             yield
         self._openings.set_aside_unassigned(lying)
-        self._save_corrections()
+        self.notes.save_corrections()
         self._move_on(now_ms)
         self._retention_due_ms = now_ms + self._rules.retention_check_ms
         self._checkpoint_due_ms = now_ms + self._rules.checkpoint_ms
@@ -160,7 +160,7 @@ class ReplicaManager:
 
     def apply(self, delta: Delta, now_ms: int) -> None:
         """The image has changed."""
-        self._now_ms, self._is_only_broker = now_ms, len(delta.new.brokers) < 2
+        self._now_ms, self.faults.is_only_broker = now_ms, len(delta.new.brokers) < 2
         for topic in delta.deleted:
             self._delete(topic, now_ms)
         self._openings.follow(delta.new)
@@ -173,8 +173,8 @@ class ReplicaManager:
                 self._log_event("topic", f"This node now hosts {_count(opened, 'more replica')} of topic {after.name}")
         if delta.configs:
             self._apply_configs(delta)
-        self._save_corrections()
-        self._make_folders()
+        self.notes.save_corrections()
+        self._logs.make_folders(_PORTION)
 
     def _apply_partitions(self, topic: TopicImage, known: Mapping[int, PartitionRegistration]) -> int:
         """How many partitions were opened."""
@@ -219,7 +219,7 @@ class ReplicaManager:
     def _take_office(self, replica: Replica, partition: PartitionRegistration) -> None:
         if partition.leader == self._node_id:
             if replica.leader_id != self._node_id and replica.awake:
-                self._run_logging_faults(partial(_take_back, replica))
+                self.faults.attempt(partial(_take_back, replica))
             leadership.lead(replica, self._node_id, partition, self._now_ms)
         else:
             leadership.follow(replica, partition)
@@ -227,7 +227,7 @@ class ReplicaManager:
             self._begin_anew(replica, partition)
         elif self.losses.end((replica.topic_id, replica.partition), partition):
             self.unreported[replica.topic_id, replica.partition] = self.log_dir_of(replica).directory_id
-            self._lower_checkpoints(self._by_name[replica.topic, replica.partition])
+            self.notes.lower_to_log_end(self._by_name[replica.topic, replica.partition])
         if self.changed_roles is not None:
             self.changed_roles[replica] = None
 
@@ -252,7 +252,7 @@ class ReplicaManager:
         directory = found or self._choose(partition)
         self.removals.free_name(place, directory)
         if found is None and directory.ignores_case:
-            self._make_folders(len(self._unmade))  # only a folder shows that its name is taken
+            self._logs.make_folders(len(self._logs.without_folder))  # only a folder shows that its name is taken
             if self._openings.is_folder_taken(place, directory):
                 self.unreported[topic.topic_id, number] = LOST_DIRECTORY
                 return
@@ -283,31 +283,15 @@ class ReplicaManager:
                 return
             self._by_name.pop((topic.name, number), None)
             if isinstance(fault := problem.__cause__ or problem, DiskFault):
-                self._refuse(location, fault)  # its log may need recovery, so a refusal closes the directory too
+                self.faults.fail_at(location, fault)  # its log may need recovery, so a refusal closes the directory too
             return
         self._adopt(location, partition)
         if is_lost or (replica.awake and self.losses.is_cut(place, partition, directory, replica.log.written_end)):
             self._report_loss(location)
         elif replica.awake:
-            self._lower_checkpoints(location)
+            self.notes.lower_to_log_end(location)
         if found is None and not replica.awake:
-            self._unmade[replica] = None
-
-    def _lower_checkpoints(self, location: ReplicaLocation) -> None:
-        """A crash or a loss may have left the log shorter than its checkpoints say."""
-        replica, directory = location
-        end_offset = replica.log.flushed_end if replica.awake else directory.recovery_point(location.place)
-        if directory.lower(location.place, end_offset):
-            try:
-                directory.save_corrections()
-            except DiskFault as fault:
-                self._refuse(location, fault)
-
-    def _save_corrections(self) -> None:
-        """After a failure the next folder that is made in the directory tries again."""
-        for directory in self.directories:
-            if not directory.failed:
-                self._run_logging_faults(directory.save_corrections)
+            self._logs.without_folder[replica] = None
 
     def _report_loss(self, location: ReplicaLocation) -> None:
         key = location.replica.topic_id, location.replica.partition
@@ -318,41 +302,6 @@ class ReplicaManager:
             f"This node's replica of {location.place.folder} has lost data, and cannot lead until it is copied from "
             "another replica",
         )
-
-    def _open_log(self, replica: Replica) -> Log:
-        """Called by a replica when its log is first used. Raises WireError KAFKA_STORAGE_ERROR."""
-        location = self._by_name.get((replica.topic, replica.partition))
-        if location is None or location.replica is not replica or location.directory.failed:
-            raise WireError(errors.KAFKA_STORAGE_ERROR)
-        self._unmade.pop(replica, None)
-        try:
-            takes_back = replica.size == 1 or replica.leader_id == self._node_id
-            log = self._openings.open(
-                location.place,
-                replica.topic_id,
-                location.directory,
-                self.wall.at(self._now_ms),
-                replica.closed_at,
-                takes_back=takes_back,
-            )
-            if replica.size == 1:
-                self.damages.check_end(replica, log, location.place, location.directory)
-                if location.directory.lower(location.place, log.written_end):
-                    location.directory.save_corrections()
-            if location.directory.is_cut_short(location.place, log.written_end):
-                log.close(clean=False)
-                self.damages.found_short(replica)
-                raise WireError(errors.KAFKA_STORAGE_ERROR)
-            return log
-        except DiskFault as fault:
-            if not self.tolerates(location.directory, fault):
-                self._refuse(location, fault)
-            raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
-
-    def _refuse(self, location: ReplicaLocation, fault: DiskFault) -> None:
-        if not location.directory.failed:
-            self._log_event("disk", f"Partition {location.place.folder} is not served: {fault.message}")
-            self.fail(location.directory, fault)
 
     def _adopt(self, location: ReplicaLocation, partition: PartitionRegistration) -> None:
         replica, directory = location
@@ -387,6 +336,10 @@ class ReplicaManager:
         """The directory with exactly this path."""
         return next((one for one in self.directories if one.path == path), None)
 
+    def directory_of(self, log: Log) -> LogDir | None:
+        """The directory that a log lies in."""
+        return next((one for one in self.directories if log.path.startswith(f"{one.path}/")), None)
+
     def log_dir_of(self, replica: Replica) -> LogDir:
         return self._by_name[replica.topic, replica.partition].directory
 
@@ -407,7 +360,7 @@ class ReplicaManager:
             self._disk.sync_dir(move.source.path)
         except DiskFault as fault:
             log.close(clean=False)
-            self.fail(move.source, fault)
+            self.faults.fail(move.source, fault)
             raise
         self.removals.remove_at(now_ms + log.config.file_delete_delay_ms, gone)
         self.retention.forget(replica.exchange(log))
@@ -418,7 +371,7 @@ class ReplicaManager:
         move.source.held -= 1
         move.target.held += 1
         self.unreported[replica.topic_id, replica.partition] = move.target.directory_id
-        self._run_logging_faults(partial(move.target.checkpoint, self.notes.bounds(move.target)))
+        self.faults.attempt(partial(move.target.checkpoint, self.notes.bounds(move.target)))
 
     def _delete(self, topic: TopicImage, now_ms: int) -> None:
         gone = 0
@@ -448,7 +401,7 @@ class ReplicaManager:
         del self._by_id[replica.topic_id, replica.partition]
         self._close_off(location)
         if replica.awake:
-            self._run_logging_faults(partial(replica.log.close, clean=False))
+            self.faults.attempt(partial(replica.log.close, clean=False))
         self._openings.set_aside(location.place, location.directory, "is damaged and will be copied from the leader")
         topic = TopicImage(replica.topic, replica.topic_id, {})
         self._open(topic, replica.partition, partition, None)
@@ -457,8 +410,8 @@ class ReplicaManager:
         replica, directory = location
         self._close_off(location)
         self.losses.forget((replica.topic_id, replica.partition))
-        if replica in self._unmade:
-            del self._unmade[replica]
+        if replica in self._logs.without_folder:
+            del self._logs.without_folder[replica]
             return
         if replica.awake:
             replica.log.appender.discard_staged()
@@ -476,38 +429,6 @@ class ReplicaManager:
         if replica.awake:
             self.retention.forget(replica.log)
 
-    # Failing.
-
-    def directory_of(self, log: Log) -> LogDir | None:
-        """The directory that a log lies in."""
-        return next((one for one in self.directories if log.path.startswith(f"{one.path}/")), None)
-
-    def tolerates(self, directory: LogDir, fault: DiskFault) -> bool:
-        """Whether the directory stays open after this fault, and only refuses writes (`directory_watch.py`)."""
-        if not directory.outlasts(fault, is_only_broker=self._is_only_broker):
-            return False
-        if directory.fault is None:
-            directory.fault, directory.space.credit_bytes = fault.detached(), 0
-            self._log_event("disk", f"The log directory {directory.path} refuses writes: {fault.message}. {fault.hint}")
-        return True
-
-    def fail(self, directory: LogDir, fault: DiskFault) -> None:
-        """The disk under a directory failed: none of its logs is read or written any more."""
-        if directory.failed:
-            return
-        directory.close(fault)
-        self.moves.leave(directory)
-        fenced = [location.replica for location in self._by_name.values() if location.directory is directory]
-        for replica in fenced:
-            replica.fence()
-            if replica.awake:
-                replica.log.close(clean=False)  # so that removing its files frees their space
-        self._log_event(
-            "disk",
-            f"The log directory {directory.path} and its {_count(len(fenced), 'partition')} are offline until it "
-            f"can be written again: {fault.message}. {fault.hint}".strip(),
-        )
-
     # Housekeeping.
 
     def tick(self, now_ms: int) -> None:
@@ -515,7 +436,7 @@ class ReplicaManager:
         if not self.is_started:
             return
         self._now_ms = now_ms
-        self._make_folders()
+        self._logs.make_folders(_PORTION)
         if now_ms >= self._retention_due_ms:
             self._retention_due_ms = now_ms + self._rules.retention_check_ms
             self.retention.begin()
@@ -530,33 +451,12 @@ class ReplicaManager:
     def next_deadline_ms(self) -> int | None:
         if not self.is_started:
             return None
-        if self._unmade or self.notes.are_under_way:
+        if self._logs.without_folder or self.notes.are_under_way:
             return 0
         removals = self.removals.deadlines_ms()
         moves = self.moves.next_deadline_ms()
         due = min(self._retention_due_ms, self._checkpoint_due_ms, *removals, *self.retention.deadlines_ms())
         return due if moves is None else min(due, moves)
-
-    def _make_folders(self, count: int = _PORTION) -> None:
-        """Make so many of the folders that new logs need."""
-        for replica in list(islice(self._unmade, count)):
-            del self._unmade[replica]
-            location = self._by_name[replica.topic, replica.partition]
-            if location.directory.failed:
-                continue
-            try:
-                self._openings.make_folder(location.place, replica.topic_id, location.directory)
-            except DiskFault as fault:
-                if not self.tolerates(location.directory, fault):  # else the first use of the log tries again
-                    self._refuse(location, fault)
-
-    def _run_logging_faults(self, work: Callable[[], Result]) -> Result | None:
-        """Do it; when the disk fails, log the reason."""
-        try:
-            return work()
-        except DiskFault as fault:
-            self._log_event("disk", f"{fault.message}. {fault.hint}")
-            return None
 
     def close(self) -> None:
         """Flush and close every log. A directory where that fails counts as failed: it is not left in order.
@@ -571,7 +471,7 @@ class ReplicaManager:
         self.removals.rename_all()
         for directory in self.directories:
             if directory.failed:
-                self._run_logging_faults(partial(directory.save_high_watermarks, self.notes.bounds(directory)))
+                self.faults.attempt(partial(directory.save_high_watermarks, self.notes.bounds(directory)))
                 continue
             try:
                 locations = (location for location in self._by_name.values() if location.directory is directory)

@@ -314,7 +314,7 @@ def test_a_failed_directory_takes_part_in_nothing(node: Assembled, dirs: list[st
     create(node, "orders", partitions=2)
     failed = node.broker.replicas.directories[1]
     move(node, dirs[1], 0)
-    node.broker.replicas.fail(failed, DiskFault("Flushing", dirs[1], 5))
+    node.broker.replicas.faults.fail(failed, DiskFault("Flushing", dirs[1], 5))
     assert not len(node.broker.replicas.moves)
     answer = node.ask(DescribeLogDirsRequest(topics=None), 5)
     assert [one.error_code for one in answer.results] == [errors.NONE, errors.KAFKA_STORAGE_ERROR, errors.NONE]

@@ -338,7 +338,7 @@ def test_an_answer_is_corrected_when_the_broker_itself_closes_the_directory(
     second.send(produce(b"b"), 9)
     wait_until(lambda: live.room.replica("orders").log.written_end == 2, "both to be written", 10)
     replicas = live.room.broker.replicas
-    live.run(lambda: replicas.fail(replicas.directories[0], DiskFault("Writing to", "another-0", 28)))
+    live.run(lambda: replicas.faults.fail(replicas.directories[0], DiskFault("Writing to", "another-0", 28)))
     gate.open.set()
     assert produce_result(second.receive()[1]).error_code == errors.KAFKA_STORAGE_ERROR
 

@@ -74,5 +74,5 @@ def test_a_lost_write_is_not_durable_when_its_directory_has_closed(node: FullDis
     node.commit(4)
     node.write_in_vain(monkeypatch)
     log = node.home.replica.log
-    node.broker.replicas.fail(node.broker.replicas.directory_of(log), DiskFault("Writing to", log.path, 5))
+    node.broker.replicas.faults.fail(node.broker.replicas.directory_of(log), DiskFault("Writing to", log.path, 5))
     assert not node.home.is_durable
