@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.engine.listeners.tls_stream import HANDSHAKE_RECORD, NotTls, TlsStream
 from logctl.engine.network import sender
 from logctl.engine.network.connection import Connection
+from logctl.engine.network.framing import announced_bytes
 from logctl.security import distinguished_name
 from logctl.security.sasl.login_session import LoginSession
 from logctl.wire.api import API
@@ -135,7 +136,7 @@ class SecuredConnection(Connection):
     def consume(self, view: memoryview, position: int, end: int) -> int:
         login = self.peer.login
         if login is not None and login.user is None and end - position >= 4:
-            size = self._frame_bytes(view, position) - 4
+            size = announced_bytes(view, position) - 4
             if size > self._listener.login_bytes_max:
                 self.cut(f"announced a request of {size} bytes before logging in, above sasl.server.max.receive.size")
                 return end

@@ -3,7 +3,7 @@
 Theory of operation
 -------------------
 `readable` is called by the loop. It receives into the server's arena and lets `consume` handle every whole frame where
-it lies. An unfinished frame moves to a buffer of this connection's own (`own[:filled]`) until it is whole.
+it lies. An unfinished frame moves to a buffer of this connection's own until it is whole (`framing.py`).
 
 A repeated heartbeat on an idle connection is answered at once and begins no tick (`groups/heartbeat_path.py`).
 
@@ -31,9 +31,6 @@ from __future__ import annotations
 import socket
 from collections import deque
 from collections.abc import Callable
-from fcntl import ioctl
-from struct import Struct
-from termios import FIONREAD
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partitions.delayed_produce import AfterReplication, DelayedResponse
@@ -43,7 +40,8 @@ from logctl.engine.broker.request import NO_RESPONSE, PARKED, AfterFlush, Peer, 
 from logctl.engine.broker.request_codec import answer_parts, read_request, said
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.network import sender
-from logctl.engine.network.buffers import CHUNK_BYTES, LAST_CHUNK_POSITION, SMALL_BYTES, capacity
+from logctl.engine.network.buffers import CHUNK_BYTES, LAST_CHUNK_POSITION, SMALL_BYTES
+from logctl.engine.network.framing import FRAME_LENGTH, consume_own, keep_unfinished, receive_into_own, refuse_size
 from logctl.engine.network.held_responses import Doubt, HeldResponses, Rewritten, correct_lost, split_delayed
 from logctl.engine.network.throttling import count_quick, throttle, uncounted_ns
 from logctl.wire.primitives import MalformedMessage
@@ -54,14 +52,12 @@ if TYPE_CHECKING:
     from logctl.engine.network.event_loop import asyncio
     from logctl.engine.network.server import Server
 
-_LENGTH: Final = Struct(">i")
 _REQUEST_BYTES_MIN: Final = 8
 PRODUCE: Final = 0
 OFFSET_COMMIT: Final = 8
 HEARTBEAT: Final = 12
 DELAYED_MAX: Final = 1000
 """A delayed response takes some 300 bytes."""
-_HTTP_VERBS: Final = (b"GET ", b"HEAD", b"POST", b"PUT ", b"DELE", b"OPTI", b"PATC", b"CONN", b"TRAC", b"PRI ")
 
 
 class Connection:
@@ -148,7 +144,7 @@ class Connection:
             else:
                 if not server.ticking:
                     server.begin_tick()
-                self._receive_into_own()
+                receive_into_own(self)
             if self.parked is not None and self.own is not None and self.parked.from_node:
                 server.broker.waiting.hasten(self.parked, server.now_ms)
         except BlockingIOError:
@@ -180,7 +176,7 @@ class Connection:
         end = arena.position = start + count
         rest = start if self.muted else self.consume(arena.view, start, end)
         if rest < end and not self.closed:
-            self._keep(arena.view, rest, end)
+            keep_unfinished(self, arena.view, rest, end)
             if end - rest > SMALL_BYTES:
                 server.received_large(count)
 
@@ -206,89 +202,6 @@ class Connection:
             metrics.times.answered_at_once(HEARTBEAT)
         return True
 
-    def _receive_into_own(self) -> None:
-        assert self.own is not None
-        if self.filled == len(self.own) and not self._grow():
-            return
-        own, filled = self.own, self.filled
-        end = self._frame_bytes(own) if filled >= 4 else 0
-        if end <= filled:
-            end = len(own)
-        count = self.receive(own[filled:end])
-        if not count:
-            self.close()
-            return
-        self.server.metrics.bytes_in += count
-        self.active_ms = self.server.now_ms
-        self.filled += count
-        self.consume_own()
-        if len(own) > SMALL_BYTES:
-            self.server.received_large(count)
-
-    def consume_own(self) -> None:
-        """Handle what the connection's own buffer holds, unless the connection is muted."""
-        own = self.own
-        if own is None or self.closed:
-            return
-        if self.muted:
-            self._pause_if_full()
-            return
-        rest = self.consume(own, 0, self.filled)
-        if self.closed:
-            return
-        if rest:
-            end, self.own, self.filled = self.filled, None, 0
-            self.server.spent.append(own)
-            self.server.buffers.done(self)
-            if rest < end:
-                self._keep(own, rest, end)
-            else:
-                self.server.patience.pop(self, None)
-        else:
-            self.server.patience.setdefault(self, self.server.now_ms)
-
-    def _keep(self, view: memoryview, start: int, end: int) -> None:
-        """Move what is unfinished to a buffer of this connection's own."""
-        arrived = end - start
-        frame_bytes = max(arrived, self._frame_bytes(view, start) if arrived >= 4 else 4)
-        self.own = own = self.server.buffers.take(self._arrived(arrived, frame_bytes), frame_bytes)
-        own[:arrived] = view[start:end]
-        self.filled = arrived
-        self.server.patience[self] = self.server.now_ms
-
-    def _grow(self) -> bool:
-        """Make room in the connection's own buffer; False when it must wait, with reading paused."""
-        own, filled, buffers = self.own, self.filled, self.server.buffers
-        assert own is not None
-        if self.muted:
-            self._pause_if_full()
-            return False
-        frame_bytes = self._frame_bytes(own)
-        arrived = self._arrived(filled, frame_bytes)
-        if not buffers.allows(self, capacity(arrived, frame_bytes) - filled):
-            self.pause()
-            return False
-        self.own = bigger = buffers.take(arrived, frame_bytes)
-        bigger[:filled] = own
-        buffers.give(own)
-        return True
-
-    def _frame_bytes(self, view: memoryview, start: int = 0) -> int:
-        """What the frame at `start` announces, its length included."""
-        size: int = _LENGTH.unpack_from(view, start)[0]
-        return 4 + size
-
-    def _arrived(self, received: int, frame_bytes: int) -> int:
-        """How much of a frame is on this machine: of a large one some usually lies in the kernel still."""
-        if frame_bytes <= SMALL_BYTES or self.muted:
-            return received
-        waiting = int.from_bytes(ioctl(self.sock, FIONREAD, bytes(4)), "little")
-        return min(received + waiting, frame_bytes)
-
-    def _pause_if_full(self) -> None:
-        if self.own is not None and self.filled == len(self.own):
-            self.pause()
-
     def pause(self) -> None:
         """Stop reading from the peer."""
         if self.reading:
@@ -300,7 +213,7 @@ class Connection:
         if (self.own is None and self.reading) or self.closed or self.server.stopping:
             return
         try:
-            self.consume_own()
+            consume_own(self)
         except Exception:
             self._fail()
         if not self.closed and not self.muted and not self.reading:
@@ -318,7 +231,7 @@ class Connection:
         request_bytes_max = server.limits.request_max_bytes
         quick = self.path.append
         new, doubts = self.new, self.doubts
-        length_at = _LENGTH.unpack_from
+        length_at = FRAME_LENGTH.unpack_from
         quick_count = general_bytes = 0
         first = position
         started_ns = 0 if server.quotas.time is None else uncounted_ns(server)
@@ -330,7 +243,7 @@ class Connection:
             start = position + 4
             stop = start + size
             if not _REQUEST_BYTES_MIN <= size <= request_bytes_max:
-                self._refuse_size(view, position, end, size)
+                refuse_size(self, view, position, end, size)
                 return end
             if stop > end:
                 break
@@ -546,18 +459,6 @@ class Connection:
             self.server.resume_soon(self)
 
     # The end.
-
-    def _refuse_size(self, view: memoryview, position: int, end: int, size: int) -> None:
-        first = bytes(view[position : min(end, position + 4)])
-        if first[:2] == b"\x16\x03":
-            self.cut("speaks TLS, but this listener expects the Kafka protocol in plain text")
-        elif first in _HTTP_VERBS:
-            self.cut("speaks HTTP, but this listener expects the Kafka protocol")
-        elif size > self.server.limits.request_max_bytes:
-            limit = self.server.limits.request_max_bytes
-            self.cut(f"announced a request of {size} bytes; socket.request.max.bytes allows {limit}")
-        else:
-            self.cut(f"announced a request of {size} bytes, which is not a valid size")
 
     def cut(self, why: str) -> None:
         """Close because of what the peer did, and say so."""
