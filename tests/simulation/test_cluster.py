@@ -22,7 +22,7 @@ from support.fakes.planted_in_replicas import REPLICATION
 from support.history import check
 from support.simulation_history import history
 
-from logctl.engine.broker.metadata import metadata_log
+from logctl.engine.broker.metadata import metadata_commits
 from logctl.engine.broker.replication import isr_manager
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.simulation.cluster import SimulatedCluster
@@ -58,7 +58,7 @@ def test_three_nodes_hold_every_invariant(seed: int) -> None:
 @pytest.mark.slow
 def test_invariants_hold_when_the_controller_and_fetchers_apply_changes_late(monkeypatch: pytest.MonkeyPatch) -> None:
     """As after a change of thousands of partitions."""
-    monkeypatch.setattr(metadata_log, "_MANY_RECORDS", 0)
+    monkeypatch.setattr(metadata_commits, "_MANY_RECORDS", 0)
     monkeypatch.setattr(isr_manager, "_MANY_ROLES", 0)
     monkeypatch.setattr(isr_manager, "_POSTPONED_MS", 100)
     sends, polls = history(play(FIRST_SEED).ledger)

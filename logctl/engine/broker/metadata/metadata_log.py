@@ -9,7 +9,7 @@ which is cheap because images share what did not change.
     decide(fn)  fn(controller) -> Decision; its records are replayed on the working image, written as one batch
     flush       the log is marked dirty; the server flushes it in a worker thread and calls `on_flushed`
     commit      `quorum.raft` moves the high watermark; every decision below it is applied in order:
-                `image` advances, listeners are called, `done` is called with the decision
+                `image` advances, listeners are called, `done` is called with the decision (`metadata_commits.py`)
 
 A decision without records waits for those in front of it, since it may have been made because of them. When the disk
 fails or another node becomes leader, the working image is dropped, and `failed` of each pending decision is called.
@@ -27,7 +27,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import OperationFailed
@@ -40,14 +39,7 @@ from logctl.engine.broker.metadata.batches import (
     in_batches,
 )
 from logctl.engine.broker.metadata.flushed_mark import FlushedMark
-from logctl.engine.broker.metadata.loader import (
-    DIRECTORY,
-    check_controls,
-    check_known,
-    first_records,
-    load,
-    read_election_state,
-)
+from logctl.engine.broker.metadata.loader import DIRECTORY, first_records, load, read_election_state
 from logctl.engine.broker.metadata.log_replication import (
     PORTION_BYTES,
     CheckTruncation,
@@ -57,6 +49,7 @@ from logctl.engine.broker.metadata.log_replication import (
     MetadataLogView,
     answer,
 )
+from logctl.engine.broker.metadata.metadata_commits import MetadataCommits
 from logctl.engine.broker.metadata.quorum_advice import superseded_reason
 from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotKeeper
 from logctl.engine.broker.metadata.snapshots import (
@@ -85,8 +78,6 @@ from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 _RECORDS_PER_BATCH: Final = 20_000
-_MANY_RECORDS: Final = 500
-"""A larger commit is applied in the tick after its high watermark is sent, so that all nodes apply it in parallel."""
 
 Listener = Callable[[Image, Image, list[Any] | None], None]
 """(image before, image after, the records between them), in the order of the log. Without records after a
@@ -103,18 +94,6 @@ class QuorumStatus(NamedTuple):
     log_start_offset: int
     log_end_offset: int
     voters: VoterSet
-
-
-@dataclass(slots=True)
-class _Waiting:
-    """A decision on its way: committed when the high watermark reaches `end_offset`."""
-
-    end_offset: int
-    image: Image
-    records: list[Any]
-    decision: Decision[Any]
-    done: Callable[[Decision[Any]], None]
-    failed: Callable[[WireError], None]
 
 
 def _ignore(refusal: WireError) -> None:
@@ -190,9 +169,7 @@ class MetadataLog:
         )
         self.clock = clock
         self._new_uuid, self._mark_dirty = new_uuid, mark_dirty
-        self._working = self.image
-        self._waiting: deque[_Waiting] = deque()
-        self._postponed_commit: int | None = None
+        self._commits = MetadataCommits(self, self._path)
 
     # ---- what others ask ----
 
@@ -249,19 +226,23 @@ class MetadataLog:
         """Whatever is due in the quorum, and a snapshot whose time has come."""
         if self.has_failed or self.log.failed is not None:  # a single voter could not write its next election
             return
-        self._commit_postponed()
+        self._commits.commit_postponed()
         if self.waits_for_disk:
             self.raft.postpone_election(now_ms)
         self.raft.tick(now_ms)
         self._carry_out()
         due_ms = self.snapshots.due_ms()
         if due_ms is not None and due_ms <= now_ms:
-            self._begin_snapshot()
+            self.begin_snapshot()
 
     def next_deadline_ms(self) -> int | None:
         if self.has_failed or self.log.failed is not None:
             return None
-        deadlines = (self.raft.deadline_ms, self.snapshots.due_ms(), None if self._postponed_commit is None else 0)
+        deadlines = (
+            self.raft.deadline_ms,
+            self.snapshots.due_ms(),
+            None if self._commits.postponed_commit is None else 0,
+        )
         return min((due for due in deadlines if due is not None), default=None)
 
     def leader_is_gone(self, node_id: int) -> None:
@@ -313,13 +294,13 @@ class MetadataLog:
         Raises UnreadableRecord when it makes no sense, DiskFault.
         """
         found = decode_snapshot(data)
-        if not self._understands(found.records, found.controls):
+        if not self._commits.understands(found.records, found.controls):
             return
         self._disk.write_file(f"{self._path}/{snapshot.file_name}", data)
         self.log.truncation.truncate_fully_at(snapshot.end_offset, self.clock())
         self._view.base_epoch = snapshot.epoch
         before, self.image = self.image, apply(Image(), found.records)
-        self._working = self.image
+        self._commits.working = self.image
         note_snapshot(self.voters, snapshot.end_offset, found.controls)
         self.raft.voters_changed(self.voters.voters, self.clock())
         self.applied_offset = snapshot.end_offset
@@ -348,7 +329,7 @@ class MetadataLog:
         if clean:
             self.flush()
             if self.snapshots.is_worthwhile_at_stop:
-                self._begin_snapshot()
+                self.begin_snapshot()
         self.log.close(clean)
 
     # ---- deciding ----
@@ -366,20 +347,22 @@ class MetadataLog:
         """
         if not self.is_leader:
             raise WireError(errors.NOT_CONTROLLER, "This node does not lead the metadata quorum")
-        decision = decide(Controller(self._working, self._wall_ms(), self.log.end_offset, self._new_uuid, self.rules))
+        decision = decide(
+            Controller(self._commits.working, self._wall_ms(), self.log.end_offset, self._new_uuid, self.rules)
+        )
         if decision.records:
-            image = apply(self._working, decision.records)
+            image = apply(self._commits.working, decision.records)
             try:
                 self._append(decision.records)
             except DiskFault as fault:
                 self._yield_to_others(fault)
                 raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
-            self._working = image
-        elif not self._waiting:
+            self._commits.working = image
+        elif not self._commits.waiting:
             done(decision)
             return
-        end = self.log.end_offset if decision.records else self._waiting[-1].end_offset
-        self._waiting.append(_Waiting(end, self._working, decision.records, decision, done, failed))
+        end = self.log.end_offset if decision.records else self._commits.waiting[-1].end_offset
+        self._commits.add(end, decision, done, failed)
 
     def change_voters(
         self, controls: list[ControlRecord], done: Callable[[], None], failed: Callable[[WireError], None]
@@ -394,12 +377,12 @@ class MetadataLog:
             self._yield_to_others(fault)
             raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
         decision = Decision[Any]([], None)
-        self._waiting.append(_Waiting(self.log.end_offset, self._working, [], decision, lambda _: done(), failed))
+        self._commits.add(self.log.end_offset, decision, lambda _: done(), failed)
         self._carry_out()
 
     def _append(self, records: list[Any]) -> None:
         """Write records as one batch (very many: as several). When it raises (DiskFault, WireError) nothing was."""
-        level = self._working.metadata_version or NEWEST_METADATA_LEVEL
+        level = self._commits.working.metadata_version or NEWEST_METADATA_LEVEL
         chunks, wall_ms = in_batches(records, _RECORDS_PER_BATCH), self._wall_ms()
         self._write([encode_batch(chunk, lambda kind: record_version(kind, level), now_ms=wall_ms) for chunk in chunks])
 
@@ -436,14 +419,7 @@ class MetadataLog:
     def on_flush_failed(self, fault: DiskFault) -> None:
         """The log's disk cannot be trusted any more: nothing that waits will be committed by this node."""
         self.log.fence(fault)
-        self._give_up(WireError(errors.KAFKA_STORAGE_ERROR, fault.message))
-
-    def _give_up(self, refusal: WireError) -> None:
-        """What was decided and not committed is forgotten, with the image that held it."""
-        waiting, self._waiting = self._waiting, deque()
-        self._working, self._postponed_commit = self.image, None
-        for entry in waiting:
-            entry.failed(refusal)
+        self._commits.give_up(WireError(errors.KAFKA_STORAGE_ERROR, fault.message))
 
     def _carry_out(self) -> None:
         """Do what the Raft state machine asks for, in its order."""
@@ -466,11 +442,11 @@ class MetadataLog:
         self.on_flush_failed(fault)
 
     def _do(self, ready: Ready) -> None:
-        self._commit_postponed()
+        self._commits.commit_postponed()
         if ready.state is not None:
             self._disk.write_file(f"{self._path}/{STATE_FILE}", self._encoded(ready.state))
             if reason := superseded_reason(self.raft, ready.state.leader_id):
-                self._stop_for(reason)
+                self.stop_for(reason)
                 return
         for line in ready.log_lines:
             if line not in self._recent_raft_lines:  # a voter without a majority starts a pre-vote every second
@@ -481,26 +457,28 @@ class MetadataLog:
         self.outbox += ready.messages
         if ready.high_watermark is not None:
             self._recent_raft_lines.clear()
-            self._commit_soon(ready.high_watermark)
-        if self._waiting and not self.is_leader:
-            self._give_up(WireError(errors.NOT_CONTROLLER, "This node does not lead the metadata quorum any more"))
+            self._commits.commit_soon(ready.high_watermark)
+        if self._commits.waiting and not self.is_leader:
+            self._commits.give_up(
+                WireError(errors.NOT_CONTROLLER, "This node does not lead the metadata quorum any more")
+            )
 
     def _encoded(self, state: ElectionState) -> bytes:
         """Voters that the log names are not named in the file."""
         return encode_state(state, None if self.voters.are_in_the_log else self.raft.voters)
 
     def _take_office(self, change: LeaderChange) -> None:
-        self._take_over()
+        self._commits.take_over()
         controls = [leader_control(change.leader_id, change.voters.ids, change.granting)]
         if self.log.end_offset == 0:
             controls += controls_of(self.voters.newest)
         self._write_controls(controls)
         records: list[Any] = []
-        if self._working.transaction_start is not None:
+        if self._commits.working.transaction_start is not None:
             from logctl.wire.stored.abort_transaction_record import AbortTransactionRecord
 
             records.append(AbortTransactionRecord(reason="a quorum leader change aborted the metadata transaction"))
-        if not self._working.metadata_version:
+        if not self._commits.working.metadata_version:
             records += first_records(self._disk, self._log_dir)
         if records:
             self.decide(lambda controller: Decision(records, None), lambda decision: None)
@@ -510,18 +488,6 @@ class MetadataLog:
         self._write([encode_control_batch(controls, now_ms=self._wall_ms())])
         if note_controls(self.voters, first, controls):
             self.raft.voters_changed(self.voters.voters, self.clock())
-
-    def _take_over(self) -> None:
-        """What earlier leaders have written and may not be committed yet: decisions build on it, and it is
-        committed with the first record of this epoch."""
-        records, end_offset = (
-            [record for batch in self.unapplied_batches() for record in batch.records],
-            self.log.end_offset,
-        )
-        if records:
-            self._working = apply(self._working, records)
-            decision = Decision[Any](records, None)
-            self._waiting.append(_Waiting(end_offset, self._working, records, decision, lambda _: None, _ignore))
 
     def unapplied_batches(self, up_to_offset: int | None = None) -> Iterator[MetadataBatch]:
         """The batches of the log from the applied offset on."""
@@ -535,62 +501,12 @@ class MetadataLog:
                 offset = batch.header.base_offset + batch.header.last_offset_delta + 1
                 yield batch
 
-    def _commit_soon(self, high_watermark: int) -> None:
-        """Records of earlier epochs never wait: they may be acknowledged, and requests are authorized by `image`."""
-        many = sum(len(one.records) for one in self._waiting if one.end_offset <= high_watermark) > _MANY_RECORDS
-        if many and self.is_leader and not self.raft.is_alone and self.log.epoch_at(self.applied_offset) == self.epoch:
-            self._postponed_commit = high_watermark
-        else:
-            self._commit(high_watermark)
-
-    def _commit_postponed(self) -> None:
-        high_watermark, self._postponed_commit = self._postponed_commit, None
-        if high_watermark is not None:
-            self._commit(high_watermark)
-
-    def _commit(self, high_watermark: int) -> None:
-        while self._waiting and self._waiting[0].end_offset <= high_watermark:
-            entry = self._waiting.popleft()
-            before, self.image = self.image, entry.image
-            self.applied_offset = entry.end_offset
-            if entry.records:
-                for listener in self.listeners:
-                    listener(before, entry.image, entry.records)
-            entry.done(entry.decision)
-        if not self._waiting and self.applied_offset < high_watermark:
-            self._apply_log(high_watermark)
-        if self.snapshots.are_many_bytes_behind:
-            self._begin_snapshot()
-        if self.raft.is_leader and not self.raft.is_voter and self.voters.newest.offset < high_watermark:
-            self.raft.resign(self.clock())
-
-    def _begin_snapshot(self) -> None:
+    def begin_snapshot(self) -> None:
+        """Start a snapshot of the committed image."""
         self.snapshots.begin(self.image, self.applied_offset, controls_of(self.voters.at(self.applied_offset)))
 
-    def _apply_log(self, high_watermark: int) -> None:
-        """Apply what is committed and was not decided here."""
-        for batch in self.unapplied_batches(high_watermark):
-            if not self._understands(batch.records, batch.controls):
-                return
-            before, self.image = self.image, apply(self.image, batch.records)
-            self.applied_offset = batch.header.base_offset + batch.header.last_offset_delta + 1
-            if batch.records:
-                for listener in self.listeners:
-                    listener(before, self.image, batch.records)
-        self.applied_offset = high_watermark
-        self._working = self.image
-
-    def _understands(self, records: list[Any], controls: list[ControlRecord]) -> bool:
-        """Whether this version knows all that is there; an image with a hole would look like deleted topics."""
-        try:
-            check_controls(controls, self._path)
-            for record in records:
-                check_known(record, self._path)
-        except OperationFailed as problem:
-            self._stop_for(f"{problem.message}. {problem.hint}")
-        return not self.fatal_reason
-
-    def _stop_for(self, reason: str) -> None:
+    def stop_for(self, reason: str) -> None:
+        """Leave the quorum and fail all waiting decisions, because the node must stop for this reason."""
         self.fatal_reason = reason
         self.outbox.clear()
-        self._give_up(WireError(errors.NOT_CONTROLLER, reason))
+        self._commits.give_up(WireError(errors.NOT_CONTROLLER, reason))
