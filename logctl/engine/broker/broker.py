@@ -360,7 +360,7 @@ class Broker:
         """The connection of a parked request is closed."""
         self.waiting.cancel(request)
         if request.peer.at_controller:
-            self.controller_tasks.connection_closed(self.quorum_channel.forget(request))
+            self.controller_tasks.connection_closed(self.quorum_channel.responder.forget(request))
 
     def write_failed(self, log: Log, fault: DiskFault) -> bool:
         """The disk did not take an append; returns whether the log's directory must be closed."""

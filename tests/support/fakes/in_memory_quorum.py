@@ -187,19 +187,19 @@ class InMemoryQuorum:
 
     def _serve(self, asked: Asked) -> None:
         request = read_request(memoryview(asked.frame)[4:], Peer(asked.source, "peer", 0), self.now_ms)
-        talk, body = self.talks[asked.target], request.body
+        responder, body = self.talks[asked.target].responder, request.body
         self.parked[request] = asked
         match API[request.api_key].name:
             case "Vote":
-                self._reply(request, talk.vote(body))
+                self._reply(request, responder.vote(body))
             case "BeginQuorumEpoch":
-                self._reply(request, talk.begin(body))
+                self._reply(request, responder.begin(body))
             case "EndQuorumEpoch":
-                self._reply(request, talk.end(body))
+                self._reply(request, responder.end(body))
             case "FetchSnapshot":
-                self._reply(request, talk.fetch_snapshot(body))
+                self._reply(request, responder.fetch_snapshot(body))
             case "Fetch":
-                told = talk.fetch(request, self.now_ms)
+                told = responder.fetch(request, self.now_ms)
                 if told is not None:
                     self._reply(request, told)
 

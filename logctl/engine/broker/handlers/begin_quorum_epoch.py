@@ -20,4 +20,4 @@ VERSIONS = (0, 1)
 
 
 def handle(broker: Broker, request: Request[BeginQuorumEpochRequest], now_ms: int) -> Answer:
-    return broker.quorum_channel.begin(request.body)
+    return broker.quorum_channel.responder.begin(request.body)

@@ -18,4 +18,4 @@ VERSIONS = (0, 1)
 
 
 def handle(broker: Broker, request: Request[EndQuorumEpochRequest], now_ms: int) -> Answer:
-    return broker.quorum_channel.end(request.body)
+    return broker.quorum_channel.responder.end(request.body)

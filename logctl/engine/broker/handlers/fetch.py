@@ -12,7 +12,7 @@ Errors: those of a session stand in the response itself (from version 7 on), tho
 version 16 on with the leader to ask instead (KIP-951). From version 12 on a client can send the epoch of its last
 record; the answer then says where its log diverges (KIP-595).
 
-A controller listener serves the metadata log (`metadata/quorum_channel.py`). On every other listener a request with a
+A controller listener serves the metadata log (`metadata/quorum_responder.py`). On every other listener a request with a
 replica id is from a follower, and needs CLUSTER_ACTION and the current broker epoch. A follower reads to the end of the
 log, and its fetch offset confirms what it has on disk (`replication/followers.py`). When its offset is outside the log,
 the error comes with the log start offset; a new log start offset is sent at once. Throttled replicas that are not in
@@ -89,7 +89,7 @@ _MOST_TO_COPY: Final = 200
 def handle(broker: Broker, request: Request[FetchRequest], now_ms: int) -> Answer:
     body = request.body
     if request.peer.at_controller and any(topic.topic_id == METADATA_TOPIC_ID for topic in body.topics):
-        response = broker.quorum_channel.fetch(request, now_ms)
+        response = broker.quorum_channel.responder.fetch(request, now_ms)
         return PARKED if response is None else response
     follower = _follower_id(body)
     if follower != _NOT_A_REPLICA or request.peer.at_controller:

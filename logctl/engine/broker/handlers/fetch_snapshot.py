@@ -21,4 +21,4 @@ VERSIONS = (0, 1)
 
 
 def handle(broker: Broker, request: Request[FetchSnapshotRequest], now_ms: int) -> Answer:
-    return broker.quorum_channel.fetch_snapshot(request.body)
+    return broker.quorum_channel.responder.fetch_snapshot(request.body)

@@ -20,4 +20,4 @@ VERSIONS = (0, 2)
 
 
 def handle(broker: Broker, request: Request[VoteRequest], now_ms: int) -> Answer:
-    return broker.quorum_channel.vote(request.body)
+    return broker.quorum_channel.responder.vote(request.body)

@@ -1,4 +1,4 @@
-"""Sends and answers the requests of the metadata quorum, in Kafka's messages.
+"""Sends the requests of the metadata quorum in Kafka's messages, and handles their responses.
 
 Theory of operation
 -------------------
@@ -12,8 +12,7 @@ time, on a connection of its own, so that a vote never waits behind a long poll.
 an error, and the request is repeated a moment later. The leader is probed, so that its loss is noticed long before the
 fetch timeout, which a leader that is only slow has in full.
 
-Incoming: the handlers call `vote`, `begin`, `end`, `fetch` and `fetch_snapshot`. A request of another cluster, or about
-another log, is refused before the state machine sees it.
+Incoming: the handlers call `responder` (`quorum_responder.py`).
 
 An observer that does not know the leader asks the possible voters one after the other (`Addresses.to_ask`), and does
 not wait long for a silent one. A node that does not lead answers a fetch with the leader and its address.
@@ -31,10 +30,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from logctl.engine.broker.metadata import quorum_messages as wire
-from logctl.engine.broker.metadata.loader import TOPIC
 from logctl.engine.broker.metadata.log_replication import (
     DivergedBelowCommit,
     MetadataFetchRequest,
@@ -43,10 +41,11 @@ from logctl.engine.broker.metadata.log_replication import (
 )
 from logctl.engine.broker.metadata.node_addresses import Addresses
 from logctl.engine.broker.metadata.quorum_advice import RECOVERY_ADVICE, LeaderlessAdvice
-from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, SnapshotReading
+from logctl.engine.broker.metadata.quorum_responder import QuorumResponder
+from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.quorum.messages import NO_NODE, BeginEpoch, BeginEpochAnswer, EndEpoch, Envelope, Vote, VoteAnswer
-from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterEndpoint
+from logctl.engine.quorum.voters import ANY_DIRECTORY
 from logctl.wire import errors
 from logctl.wire.schema import Message
 
@@ -61,7 +60,6 @@ _LONGEST_RETRY_MS: Final = 1000
 _SEARCH_NEXT_MS: Final = 100
 """An observer that searches for the leader asks the next node after so long without a response."""
 _LANES_TO_LEADER: Final = ("controller", "forward")
-_NOTHING_YET: Final = -1
 _SILENCE_MS: Final = 5_000
 _NOT_UNDERSTOOD: Final = (errors.INVALID_VOTER_KEY, errors.INCONSISTENT_VOTER_SET)
 _LOST_METADATA: Final = 'see "Lost metadata" in docs/guides/power-cut.md'
@@ -106,14 +104,6 @@ class Transport(Protocol):
         """Keep a connection to that node, so that `refused` or `unreachable` is called soon after it is lost."""
 
 
-class _Waiting(NamedTuple):
-    """The fetch request of a node that has the whole log."""
-
-    request: Request[Any]
-    question: MetadataFetchRequest
-    deadline_ms: int
-
-
 class QuorumChannel:
     """One node's requests and responses. `reply(request, response)` answers a request that was parked, `on_fatal` is
     called with the reason when this node can never join its quorum."""
@@ -132,10 +122,10 @@ class QuorumChannel:
     ) -> None:
         self._metadata = metadata
         self.addresses = addresses or Addresses(metadata)
+        self.responder = QuorumResponder(metadata, cluster_id, self.addresses, reply, self._note_refusal)
         self._cluster_id = cluster_id
         self._transport = transport
         self._clock = clock
-        self._reply = reply
         self._log_event = log_event
         self._asked: tuple[int, int] | None = None
         self._ask_from_ms = 0
@@ -144,7 +134,6 @@ class QuorumChannel:
         """The nodes that have not answered a fetch yet."""
         self._last_leader = NO_NODE
         self._snapshot: _Download | None = None
-        self._waiting: list[_Waiting] = []
         self._stopped = False
         self._is_origin_checked = not metadata.stored_image.topics
         self._next_seed = 0
@@ -166,11 +155,11 @@ class QuorumChannel:
         metadata.notes.clear()
         self._advice.tick(now_ms)
         self._abandon_former_leader()
-        self._answer_waiting(now_ms)
+        self.responder.answer_waiting(now_ms)
         self._ask_for_more(now_ms)
 
     def next_deadline_ms(self) -> int | None:
-        deadlines = [one.deadline_ms for one in self._waiting]
+        deadlines = [one.deadline_ms for one in self.responder.waiting]
         if self._asked is None and self._metadata.question() is not None:
             deadlines.append(self._ask_from_ms)
         elif self._metadata.leader_id == NO_NODE and not self._stopped and self._metadata.question() is not None:
@@ -420,153 +409,6 @@ class QuorumChannel:
             return
         self._log_event("metadata", f"Loaded the quorum leader's metadata snapshot {download.snapshot.file_name}")
 
-    # ---- coming in ----
-
-    def vote(self, body: Any) -> Message:
-        """Answer a VoteRequest."""
-        code, asked = self._checked(body)
-        if asked is None:
-            return wire.vote_response(code)
-        code = self._voter_error(body.voter_id, asked.voter_directory_id) or self._candidate_error(asked.replica_id)
-        if code:
-            return wire.vote_response(code, self._leading, False, self._leader_at)
-        vote = Vote(
-            asked.replica_epoch,
-            asked.last_offset_epoch,
-            asked.last_offset,
-            asked.pre_vote,
-            asked.replica_directory_id,
-        )
-        answer = self._converse(asked.replica_id, vote)
-        granted = isinstance(answer, VoteAnswer) and answer.granted
-        return wire.vote_response(errors.NONE, self._leading, granted, self._leader_at)
-
-    @property
-    def _leading(self) -> tuple[int, int]:
-        return self._metadata.leader_id, self._metadata.epoch
-
-    @property
-    def _leader_at(self) -> VoterEndpoint | None:
-        """Where the leader is reached."""
-        leader = self._metadata.leader_id
-        return None if leader == NO_NODE else self.addresses.of_controller(leader)
-
-    def _voter_error(self, node_id: int, directory_id: bytes) -> int:
-        """Whether the request is for another node, or for a directory that this one does not have (any more)."""
-        raft = self._metadata.raft
-        same = node_id in (NO_NODE, raft.node_id) and directory_id in (ANY_DIRECTORY, raft.directory_id)
-        return errors.NONE if same or raft.directory_id == ANY_DIRECTORY else errors.INVALID_VOTER_KEY
-
-    def _candidate_error(self, node_id: int) -> int:
-        """Where the settings name the voters, those of all must say the same."""
-        metadata = self._metadata
-        if metadata.voters.are_in_the_log or not len(metadata.raft.voter_set) or node_id in metadata.raft.voter_set:
-            return errors.NONE
-        self._note_refusal(node_id, errors.INCONSISTENT_VOTER_SET)
-        return errors.INCONSISTENT_VOTER_SET
-
-    def begin(self, body: Any) -> Message:
-        """Answer a BeginQuorumEpochRequest."""
-        code, asked = self._checked(body)
-        if asked is None:
-            return wire.begin_response(code)
-        code = self._voter_error(body.voter_id, asked.voter_directory_id) or self._epoch_error(asked.leader_epoch)
-        if body.leader_endpoints and asked.leader_epoch >= self._metadata.epoch:  # a reformatted voter needs it too
-            self.addresses.learn(asked.leader_id, body.leader_endpoints[0].host, body.leader_endpoints[0].port)
-        if not code:
-            self._converse(asked.leader_id, BeginEpoch(asked.leader_epoch))
-        return wire.begin_response(code, self._leading, self._leader_at)
-
-    def end(self, body: Any) -> Message:
-        """Answer an EndQuorumEpochRequest."""
-        code, asked = self._checked(body)
-        if asked is None:
-            return wire.end_response(code)
-        code = self._epoch_error(asked.leader_epoch)
-        if not code:
-            named = [one.candidate_id for one in asked.preferred_candidates] or asked.preferred_successors
-            self._converse(asked.leader_id, EndEpoch(asked.leader_epoch, tuple(named)))
-        return wire.end_response(code, self._leading, self._leader_at)
-
-    def _checked(self, body: Any) -> tuple[int, Any]:
-        """What is asked of the one log there is; or an error code and None."""
-        if body.cluster_id is not None and body.cluster_id != self._cluster_id:
-            return errors.INCONSISTENT_CLUSTER_ID, None
-        if len(body.topics) != 1 or body.topics[0].topic_name != TOPIC or len(body.topics[0].partitions) != 1:
-            return errors.INVALID_REQUEST, None
-        asked = body.topics[0].partitions[0]
-        return (errors.NONE, asked) if asked.partition_index == 0 else (errors.INVALID_REQUEST, None)
-
-    def _epoch_error(self, epoch: int) -> int:
-        return errors.FENCED_LEADER_EPOCH if epoch < self._metadata.epoch else errors.NONE
-
-    def _converse(self, source: int, message: Any) -> Any:
-        """Deliver a message to the state machine, and take its reply to the sender from the outbox."""
-        metadata = self._metadata
-        metadata.deliver(Envelope(source, metadata.raft.node_id, message))
-        for place, envelope in enumerate(metadata.outbox):
-            if envelope.target == source and isinstance(envelope.message, VoteAnswer | BeginEpochAnswer):
-                return metadata.outbox.pop(place).message
-        return None
-
-    def fetch(self, request: Request[Any], now_ms: int) -> Message | None:
-        """Answer a Fetch of the metadata log; None: it waits for news."""
-        body = request.body
-        if body.cluster_id is not None and body.cluster_id != self._cluster_id:
-            return wire.fetch_response(MetadataFetchResponse(errors.INCONSISTENT_CLUSTER_ID, NO_NODE, -1))
-        asked = body.topics[0].partitions[0]
-        question = MetadataFetchRequest(
-            body.replica_state.replica_id if body.replica_state.replica_id >= 0 else body.replica_id,
-            asked.current_leader_epoch,
-            asked.fetch_offset,
-            asked.last_fetched_epoch,
-            asked.high_watermark if 0 <= asked.high_watermark < 1 << 62 else _NOTHING_YET,
-            asked.replica_directory_id,
-        )
-        reply = self._metadata.answer(question)
-        if _is_news(reply, question) or body.max_wait_ms <= 0:
-            return wire.fetch_response(reply, self._leader_at)
-        self._waiting.append(_Waiting(request, question, now_ms + body.max_wait_ms))
-        return None
-
-    def _answer_waiting(self, now_ms: int) -> None:
-        """Answer the fetches for which there is something new, or whose maximum wait is over."""
-        if not self._waiting:
-            return
-        waiting, self._waiting = self._waiting, []
-        for one in waiting:
-            if not self._has_news_for(one.question) and now_ms < one.deadline_ms:
-                self._waiting.append(one)
-            else:
-                answer = self._metadata.answer(one.question)
-                self._reply(one.request, wire.fetch_response(answer, self._leader_at))
-
-    def _has_news_for(self, question: MetadataFetchRequest) -> bool:
-        metadata = self._metadata
-        more = metadata.log.written_end > question.offset or metadata.high_watermark > question.high_watermark
-        return more or not metadata.is_leader or metadata.epoch != question.epoch
-
-    def forget(self, request: Request[Any]) -> int:
-        """The connection of a waiting request is gone. Returns the node whose fetch that was, or NO_NODE."""
-        node_id = next((one.question.replica_id for one in self._waiting if one.request is request), NO_NODE)
-        self._waiting = [one for one in self._waiting if one.request is not request]
-        return node_id
-
-    def fetch_snapshot(self, body: Any) -> Message:
-        """Answer a FetchSnapshotRequest with one piece of the file."""
-        if body.cluster_id is not None and body.cluster_id != self._cluster_id:
-            return wire.snapshot_response(errors.INCONSISTENT_CLUSTER_ID)
-        asked = body.topics[0].partitions[0]
-        wanted = OffsetAndEpoch(asked.snapshot_id.end_offset, asked.snapshot_id.epoch)
-        code, reading = self._reading(wanted, asked.position, min(body.max_bytes, wire.SNAPSHOT_PORTION_BYTES))
-        return wire.snapshot_response(code, wanted, asked.position, reading)
-
-    def _reading(self, wanted: OffsetAndEpoch, position: int, limit_bytes: int) -> tuple[int, SnapshotReading | None]:
-        if not self._metadata.is_leader:
-            return errors.NOT_LEADER_OR_FOLLOWER, None
-        reading = self._metadata.read_snapshot(wanted, position, limit_bytes)
-        return (errors.SNAPSHOT_NOT_FOUND if reading is None else errors.NONE), reading
-
 
 class _Download:
     """A snapshot on its way here, piece by piece."""
@@ -577,7 +419,3 @@ class _Download:
         self.snapshot = snapshot
         self.asked = asked
         self.data = bytearray()
-
-
-def _is_news(reply: MetadataFetchResponse, question: MetadataFetchRequest) -> bool:
-    return not reply.is_empty or reply.high_watermark > question.high_watermark

@@ -264,7 +264,7 @@ def test_voters_with_different_voter_sets_report_that_and_grant_no_votes() -> No
     room = InMemoryQuorum(3)
     leader = room.elect()
     body = wire.vote_request(CLUSTER_ID, 9, leader, Vote(50, 50, 50))
-    answer = room.talks[leader].vote(body)
+    answer = room.talks[leader].responder.vote(body)
     partition = answer.topics[0].partitions[0]  # type: ignore[attr-defined]
     assert (partition.error_code, partition.vote_granted) == (errors.INCONSISTENT_VOTER_SET, False)
     assert room.nodes[leader].is_leader, "a stranger raises no epoch"
