@@ -12,6 +12,7 @@ connection and ends when the loop has handled all of them:
    replicas delayed until the in-sync ones have the batches;
 4. if no flush is running, one is started for all logs that want it. When it ends, the answers held for it leave.
    In a cluster the metadata log has its own flusher, so that a failover does not wait for the logs of partitions.
+   `flush_rounds.py` runs the flushes.
 
 So latency is one iteration of the loop when the node is idle, and under load every system call is shared by all
 requests that arrived meanwhile.
@@ -36,17 +37,16 @@ from logctl.engine.network.broker_timer import BrokerTimer
 from logctl.engine.network.buffers import Arena, Buffers
 from logctl.engine.network.connection import PRODUCE, Connection
 from logctl.engine.network.event_loop import asyncio
+from logctl.engine.network.flush_rounds import FlushRounds, is_fenced
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.log_rate_limit import LogRateLimit
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import count_time, run_counted
-from logctl.engine.storage.flusher import Flushed, Flusher, RanTasks, plan_round
+from logctl.engine.storage.flusher import Flushed, Flusher, RanTasks
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
-    from logctl.engine.broker.partitions.pending_writes import Lost
-    from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.config.addresses import ListenerAddress
     from logctl.engine.listeners.secured_listener import SecuredListener
     from logctl.engine.log.log import Log
@@ -98,7 +98,7 @@ class Server:
         self.admission: Admission
         self.counted_ns = 0
         """The work that is counted in a quota of time."""
-        self._is_clustered = False
+        self.is_clustered = False
         self._tick_is_due = False
         self._turn_ends_tick = False
         self._deadlines_differ = True
@@ -106,18 +106,10 @@ class Server:
         self._has_routine_work = False
         """See `broker_timer.py`."""
         self._resumable: list[Connection] = []
-        self._flusher: Flusher
-        self._metadata_flusher: Flusher
-        self._background_flusher: Flusher
-        self._ticket = 1
-        self._finished = 0
-        """The newest ticket whose flush is over."""
-        self._gathered: list[Connection] = []
-        self._flushing: list[Connection] = []
+        self._rounds = FlushRounds(self, self._note_flushed)
         self._timer: BrokerTimer
         self._sweeper: asyncio.TimerHandle | None = None
         self._unwritten_bytes = 0
-        self._lost: Lost | None = None
         broker.authorization.report = lambda message: self.log_event("authorization", message)
         broker.authorization.listeners.append(self.forget_paths)
 
@@ -136,15 +128,15 @@ class Server:
         """
         self.loop = loop
         self._timer = BrokerTimer(loop, self.clock, self.ring)
-        self._is_clustered = controllers is not None
+        self.is_clustered = controllers is not None
         self.admission = Admission(self, frozenset(listener.name for listener in controllers or ()))
         opened = self.admission.listen(listeners, controllers or ())
-        if not self._is_clustered:
+        if not self.is_clustered:
             self.admission.admit_clients()
         post = loop.post if isinstance(loop, TickLoop) else loop.call_soon_threadsafe
-        self._flusher = Flusher(post, self._flush_done, self.metrics.flush_times)
-        self._metadata_flusher = Flusher(post, self._note_flushed)
-        self._background_flusher = Flusher(post, self._note_flushed, very_many=MANY_SEGMENTS)
+        self._rounds.flusher = Flusher(post, self._rounds.flush_done, self.metrics.flush_times)
+        self._rounds.metadata_flusher = Flusher(post, self._note_flushed)
+        self._rounds.background_flusher = Flusher(post, self._note_flushed, very_many=MANY_SEGMENTS)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
         if isinstance(loop, TickLoop):
@@ -174,13 +166,10 @@ class Server:
                 timer.cancel()
         for connection in list(self.connections.values()):
             connection.close()
-        self._flusher.close()
-        self._metadata_flusher.close()
-        self._background_flusher.close()
+        self._rounds.close()
 
     def _quiet(self) -> bool:
-        is_flushing = self._flusher.busy or self._metadata_flusher.busy or self._background_flusher.busy
-        busy = self.ticking or is_flushing or self.broker.appends.dirty
+        busy = self.ticking or self._rounds.is_busy or self.broker.appends.dirty
         return not busy and all(connection.idle for connection in self.connections.values())
 
     def forget_paths(self) -> None:
@@ -215,7 +204,7 @@ class Server:
         """The same for other events, with the end of the tick in the loop's next iteration."""
         self.now_ms = self.clock()
         self.ticking = True
-        self._exchange_is_due |= self._is_clustered
+        self._exchange_is_due |= self.is_clustered
         self._end_tick_soon()
 
     def _end_tick_soon(self) -> None:
@@ -251,7 +240,7 @@ class Server:
     def end_tick(self) -> None:
         """Write what was staged, answer what was asked, start the flush."""
         self.ticking = False
-        is_routine, self._has_routine_work = self._has_routine_work or self._is_clustered, False
+        is_routine, self._has_routine_work = self._has_routine_work or self.is_clustered, False
         if (
             is_routine
             and not (self._deadlines_differ and self._exchange_is_due)
@@ -259,26 +248,27 @@ class Server:
         ):
             self._deadlines_differ = self._exchange_is_due = True
         self._settle()
-        if self._a_directory_is_closed():
+        rounds = self._rounds
+        if rounds.a_directory_is_closed():
             for connection in list(self.touched):
-                connection.lose(_fenced)
+                connection.lose(is_fenced)
         self.arena.position = 0
         for connection in self.touched:
-            if connection.release(self._ticket):
-                self._gathered.append(connection)
+            if connection.release(rounds.ticket):
+                rounds.gathered.append(connection)
         if self.metrics.times is not None:
             self.metrics.times.tick_ended(self.touched)
         self.touched.clear()
         if self.broker.waiting.decided:
-            self._send_decided()
+            rounds.send_decided()
         if self.spent:
             self._return_buffers()
         dirty, metadata_log = self.broker.appends.dirty, self.broker.metadata.log
-        if self._is_clustered and metadata_log in dirty and not self._metadata_flusher.busy:
+        if self.is_clustered and metadata_log in dirty and not rounds.metadata_flusher.busy:
             dirty.remove(metadata_log)
-            self._metadata_flusher.start([(metadata_log, metadata_log.flush_targets())])
-        if not self._flusher.busy and (dirty or self._gathered or self.broker.appends.background):
-            self._start_flush()
+            rounds.metadata_flusher.start([(metadata_log, metadata_log.flush_targets())])
+        if not rounds.flusher.busy and (dirty or rounds.gathered or self.broker.appends.background):
+            rounds.start_flush()
         if self._deadlines_differ or self._has_routine_work or self.broker.appends.timed:
             self._deadlines_differ = False
             self._timer.ring_by(self.broker.next_deadline_ms())
@@ -293,10 +283,10 @@ class Server:
             if waiting.has_unusual_work:
                 waiting.has_unusual_work = False
                 self._deadlines_differ = is_full = True
-            if self._exchange_is_due or (is_full and self._is_clustered):
+            if self._exchange_is_due or (is_full and self.is_clustered):
                 self._exchange_is_due, is_full = False, True
                 broker.exchange(now_ms)
-            elif self._is_clustered:
+            elif self.is_clustered:
                 broker.replicate(now_ms)
             while appends.fenced:
                 log = appends.fenced.pop()
@@ -370,44 +360,6 @@ class Server:
 
     # Flushing.
 
-    def _start_flush(self) -> None:
-        """Start the next round: every log that wants it, for every answer that has gathered."""
-        self._start_background_flush()
-        dirty = self.broker.appends.dirty
-        logs = dirty - {self.broker.metadata.log} if self._is_clustered else dirty
-        if not logs and not self._gathered:
-            return
-        self._flushing, self._gathered = self._gathered, []
-        self._ticket += 1
-        if logs:
-            self.metrics.flushes += 1
-            self._flusher.start(*plan_round(logs, self.broker.replicas.files.journals, self.broker.metadata.log))
-            dirty -= logs
-        else:
-            finished, self._flushing = self._flushing, []
-            self._finish(finished, self._ticket - 1)
-
-    def _start_background_flush(self) -> None:
-        """Start the flushes of checkpoints and the upkeep of journals. A journal changes files between two rounds."""
-        if self._flusher.busy or self._background_flusher.busy or self.stopping:
-            return
-        appends, replicas, tasks = self.broker.appends, self.broker.replicas, []
-        for directory in replicas.directories:
-            journal = replicas.files.journals.get(directory.path)
-            if journal is not None and not directory.failed and (task := journal.upkeep(self.now_ms)):
-                tasks.append(task)
-        if tasks or appends.background:
-            work, appends.background = appends.background, []
-            self._background_flusher.start(work, tasks)
-
-    def _flush_done(self, outcome: list[Flushed], ran: RanTasks) -> None:
-        self._note_flushed(outcome, ran)
-        finished, ticket = self._flushing, self._ticket - 1
-        self._flushing = []
-        if self.broker.appends.dirty or self._gathered:
-            self._start_flush()
-        self._finish(finished, ticket)
-
     def _note_flushed(self, outcome: list[Flushed], ran: RanTasks) -> None:
         self.begin_tick()
         self._has_routine_work = True
@@ -433,51 +385,18 @@ class Server:
         self._deadlines_differ = self._exchange_is_due = True
         log.fence(fault)
         self.broker.log_dir_failed(log, fault)
-        self._lost = _fenced
+        self._rounds.lost = is_fenced
         for connection in list(self.touched):
-            connection.lose(_fenced)
+            connection.lose(is_fenced)
         if self.broker.metadata.has_failed and not self.is_withdrawn:
             self.is_withdrawn = True
             self.loop.call_soon(self.admission.withdraw)
-
-    def _a_directory_is_closed(self) -> bool:
-        """The broker closes directories also by itself, when it cannot open a log there: what was staged in them is
-        forgotten then, and no flush comes for what was written."""
-        for directory in self.broker.replicas.directories:  # twice in every tick, so without a generator
-            if directory.failed:
-                self._lost = _fenced
-        return self._lost is not None
-
-    def _finish(self, connections: list[Connection], ticket: int) -> None:
-        self._a_directory_is_closed()
-        self._finished = max(self._finished, ticket)
-        for connection in connections:
-            self._release_responses(connection)
-
-    def _send_decided(self) -> None:
-        """Send delayed responses that are complete, and the responses that were held behind them."""
-        decided = self.broker.waiting.decided
-        connections = dict.fromkeys(delayed.connection for delayed in decided)
-        decided.clear()
-        for connection in connections:
-            if connection is not None:
-                self._release_responses(connection)
-
-    def _release_responses(self, connection: Connection) -> None:
-        if not connection.closed:
-            try:
-                connection.release_responses(self._finished, self._lost)
-                if self.metrics.times is not None:
-                    self.metrics.times.responses_left(connection)
-            except Exception:
-                self.report_exception(f"Answering {connection.peer.host}:{connection.peer.port} failed")
-                connection.close()
 
     # For the thread of `StallWatch`.
 
     def running_flushes(self) -> list[tuple[str, int]]:
         """Return the name and the round of each busy flusher that requests wait for."""
-        flushers = {"flusher": self._flusher, "metadata flusher": self._metadata_flusher}
+        flushers = {"flusher": self._rounds.flusher, "metadata flusher": self._rounds.metadata_flusher}
         return [(name, flusher.finished_rounds) for name, flusher in flushers.items() if flusher.busy]
 
     def disconnect_clients(self) -> None:
@@ -574,8 +493,4 @@ class Server:
                 if connection.peer.client in reduced:
                     connection.path.forget()
         self._notices.tick(now_ms)
-        self._start_background_flush()
-
-
-def _fenced(replica: Replica) -> bool:
-    return replica.fenced
+        self._rounds.start_background_flush()

@@ -189,13 +189,13 @@ class SimulatedServer(Server):
     work_ns = staticmethod(lambda: 1)
 
     def begin(self, loop: ProcessLoop, random: Random, between_nodes: frozenset[str] = frozenset()) -> None:
-        self._is_clustered = bool(between_nodes)
+        self.is_clustered = bool(between_nodes)
         self.loop = cast(asyncio.AbstractEventLoop, loop)
         self._timer = BrokerTimer(self.loop, self.clock, self.ring)
         self.admission = Admission(self, between_nodes)
-        self._flusher = SimulatedFlusher(loop, random, self._flush_done)
-        self._metadata_flusher = SimulatedFlusher(loop, random, self._note_flushed)
-        self._background_flusher = SimulatedFlusher(loop, random, self._note_flushed, _BACKGROUND_FLUSH_S)
+        self._rounds.flusher = SimulatedFlusher(loop, random, self._rounds.flush_done)
+        self._rounds.metadata_flusher = SimulatedFlusher(loop, random, self._note_flushed)
+        self._rounds.background_flusher = SimulatedFlusher(loop, random, self._note_flushed, _BACKGROUND_FLUSH_S)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
 
@@ -206,7 +206,7 @@ class SimulatedServer(Server):
     @property
     def flushers(self) -> list[SimulatedFlusher]:
         """The flushers that requests wait for."""
-        return cast(list[SimulatedFlusher], [self._flusher, self._metadata_flusher])
+        return cast(list[SimulatedFlusher], [self._rounds.flusher, self._rounds.metadata_flusher])
 
     def disconnect_clients(self) -> None:
         for connection in list(self.connections.values()):

@@ -284,7 +284,7 @@ def test_in_a_cluster_the_metadata_log_does_not_wait_for_the_flush_of_a_partitio
     live: LiveServer, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     metadata_log = live.room.metadata.log = real_log(tmp_path / "metadata")
-    live.server._is_clustered = True
+    live.server.is_clustered = True
     gate = Gate(monkeypatch)
     monkeypatch.setattr(flusher, "_flush", lambda one: (gate.genuine if "/metadata/" in min(one.files) else gate)(one))
     client = live.connect()
