@@ -8,7 +8,7 @@ from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.journal.history import History, read_history
 from logctl.admin.journal.history_filter import HistoryFilter
 from logctl.admin.journal.journal import Journal
-from logctl.admin.journal.listing import ListedPlan, ShownPlan, listed, shown
+from logctl.admin.journal.listing import ListedPlan, ShownPlan, plan_row, shown
 from logctl.admin.journal.reading import (
     SHARED_TIMEOUT_S,
     UNSHARED_TIMEOUT_S,
@@ -52,7 +52,7 @@ class Audit(AuditCommands):
         )
         records = _with_team(self._sessions, _history()).records
         selected = records if all_clusters else own_records(self._sessions, records)
-        return [listed(record) for record in selected if wanted.accepts(record)]
+        return [plan_row(record) for record in selected if wanted.accepts(record)]
 
     @hints_in_tracebacks()
     def show(self, change_id: str) -> ShownPlan:

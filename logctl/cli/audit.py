@@ -16,8 +16,8 @@ from logctl.admin.journal.listing import (
     OfJournal,
     ShownPlan,
     author_text,
-    listed,
     overrides_cell,
+    plan_row,
     plan_text,
     shown,
 )
@@ -191,7 +191,7 @@ def list_command(
     journal, history = _with_team(local, listed_target(place, bootstrap, context))
     selected = records_to_list(history.records, place, bootstrap, context, all_clusters=all_clusters)
     records = list(filter(wanted.accepts, selected))
-    items = [listed(one) for one in records[-limit if limit else 0 :]]
+    items = [plan_row(one) for one in records[-limit if limit else 0 :]]
     names = cache(lambda: context_names(history.records))  # only a table reads the contexts
 
     def where(plan: Any) -> object:

@@ -20,7 +20,7 @@ from support.clusters.node import running_node  # noqa: E402
 from support.command_runner import run_command  # noqa: E402
 
 from logctl.admin.acls.acls import granting, revoking  # noqa: E402
-from logctl.admin.acls.consequences import of_acls  # noqa: E402
+from logctl.admin.acls.consequences import acl_consequences  # noqa: E402
 from logctl.admin.acls.rules import Rule, entry_of  # noqa: E402
 from logctl.admin.changes.operation import Plan  # noqa: E402
 from logctl.admin.contexts.session import ClusterTarget, open_session  # noqa: E402
@@ -74,7 +74,7 @@ def main():
             for _ in range(3):
                 with open_session(ClusterTarget(bootstrap=node.address), 300) as session:
                     start_s = time.process_time()
-                    consequences = list(of_acls(plan, session))
+                    consequences = list(acl_consequences(plan, session))
                     times_s.append(time.process_time() - start_s)
             changes = sum(len(consequence.fields.get("changes", ())) for consequence in consequences)
             verdict = "met" if median(times_s) <= GOAL_S else "MISSED"

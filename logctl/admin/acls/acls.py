@@ -18,7 +18,7 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.plugins import hooks
 from logctl.client.admin.acls import (
     RANGES_SINCE,
@@ -209,7 +209,7 @@ class Revoke(NamedTuple):
                     {rule.resource_name for rule in of_kind if rule.resource_name.startswith(name[:-1])}
                 ):
                     raise UsageError(
-                        f"an ACL's name is no pattern, so the ACLs on {listed(names)} would stay",
+                        f"an ACL's name is no pattern, so the ACLs on {join_names(names)} would stay",
                         f"name each {kind} instead of {name}",
                     )
 
@@ -254,7 +254,7 @@ def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:
     any_name = tuple((kind, None) for kind, name in wanted.resources if name == "*")
     wider = wanted._replace(resources=any_name, pattern_type="any")
     if any_name and (named := [*filter(wider.matches, rules)]):
-        return f"{sentence} ('*' selects only the ACLs of that name, and not: {listed(named)})"
+        return f"{sentence} ('*' selects only the ACLs of that name, and not: {join_names(named)})"
     suggestion = or_near(sentence, wanted.principals, {rule.principal for rule in rules} - {ANYONE})
     if suggestion != sentence:
         return suggestion
@@ -280,7 +280,7 @@ def further_acls_note(wanted: Filter, rules: Sequence[Rule]) -> str:
     }
     options = " ".join(option for option, narrow in without_option.items() if not all(map(narrow.matches, further)))
     verb = "applies" if len(further) == 1 else "apply"
-    return f"{counted(len(further), 'further ACL')} {verb} ({listed(further, 1)}); to list all, add {options}"
+    return f"{counted(len(further), 'further ACL')} {verb} ({join_names(further, 1)}); to list all, add {options}"
 
 
 class RevokeRules(NamedTuple):

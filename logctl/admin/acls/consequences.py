@@ -22,7 +22,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.acls import needs_parsing, range_support
 from logctl.client.admin.cluster import cluster_operations
 from logctl.client.description import Trait, description_of
@@ -37,7 +37,7 @@ _DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletio
 _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
 
 
-def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
+def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the changes of access, the ACLs that change nothing, and names that match nothing yet."""
     added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
     if not (added or removed) or description_of(session.cluster, session.deadline).fact(Trait.ACLS).obstacle:
@@ -105,7 +105,7 @@ def access_rows(changes: Iterable[AccessChange], topics: Sequence[str] | None) -
             yield _row(gained, "nobody", [])
         yield from (_row(gained, _row_text(group, topics), group) for group in groups[:_ROWS_SHOWN])
         if rest := [change for group in groups[_ROWS_SHOWN:] for change in group]:
-            principals = listed(dict.fromkeys(change.principal for change in rest))
+            principals = join_names(dict.fromkeys(change.principal for change in rest))
             yield _row(gained, f"{counted(len(rest), 'more change')} for {principals}; -o json lists all", rest)
 
 
@@ -142,7 +142,7 @@ def _row_text(group: Sequence[AccessChange], topics: Sequence[str] | None) -> st
     first, outcome = group[0], group[0].outcome
     hosts = "" if outcome.host == ANYWHERE else f" from {outcome.host}"
     if outcome.except_hosts:
-        hosts += f"{hosts and ','} except from {listed(outcome.except_hosts)}"
+        hosts += f"{hosts and ','} except from {join_names(outcome.except_hosts)}"
     condition = ""
     if outcome.if_open is not None:
         condition = f", if {ALLOW_WITHOUT_ACL}={str(outcome.if_open).lower()}, which the brokers do not show"
@@ -155,7 +155,7 @@ def _principals_text(group: Sequence[AccessChange]) -> str:
         return group[0].principal
     excepted = {change.except_principals for change in group}
     names = sorted({name for principals in excepted for name in principals})
-    return f"everyone{' (on some resources)' * (len(excepted) > 1)} except {listed(names)}" if names else "everyone"
+    return f"everyone{' (on some resources)' * (len(excepted) > 1)} except {join_names(names)}" if names else "everyone"
 
 
 def _operations_text(change: AccessChange) -> str:
@@ -181,12 +181,12 @@ def _resources_text(group: Sequence[AccessChange], topics: Sequence[str] | None)
     included = dict.fromkeys(change.pattern for change in group)
     excepted = dict.fromkeys(pattern for change in group for pattern in change.except_patterns)
     patterns = [pattern for pattern in included if pattern not in excepted]
-    text = listed(_pattern_text(kind, pattern) for pattern in patterns)
+    text = join_names(_pattern_text(kind, pattern) for pattern in patterns)
     if exceptions := [_pattern_text(kind, pattern) for pattern in excepted if pattern not in included]:
-        text += f" except {listed(exceptions)}"
+        text += f" except {join_names(exceptions)}"
     if kind == "topic" and topics is not None and any(pattern.is_prefix for pattern in patterns):
         existing = sorted({name for change in group for name in _matching(change, topics)})
-        text += f" [now {listed(existing) or 'no topic'}]"
+        text += f" [now {join_names(existing) or 'no topic'}]"
     return text
 
 
@@ -215,7 +215,7 @@ def _reason_text(group: Sequence[AccessChange]) -> str:
             return " (the last ACL is removed, and a resource without ACLs is open to everyone)"
         return " (the first ACL is added; without ACLs the resource was open to everyone)"
     rules = dict.fromkeys(rule for change in group for rule in change.before)
-    return f" (was {'denied' if gained else 'allowed'} by: {listed(rules, 2)})" if rules else ""
+    return f" (was {'denied' if gained else 'allowed'} by: {join_names(rules, 2)})" if rules else ""
 
 
 def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator[Consequence]:
@@ -228,7 +228,7 @@ def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator
                 if rule in added or deciding not in added:
                     defeated.setdefault(deciding, {})[rule] = operations
     for deciding, rules in list(defeated.items())[:_ROWS_SHOWN]:
-        access = listed(
+        access = join_names(
             f"{rule.principal}: {', '.join(_operation_names('topic', operations))} on {rule.resource}"
             for rule, operations in rules.items()
         )
@@ -324,6 +324,6 @@ def _unknown_resources(
         named -= {"*", *(change.resource.name for change in plan.changes if change.resource.kind == kind)}
         existing = None if not named else topics if kind == "topic" else _names(session, kind)
         if existing is not None and (missing := sorted(named.difference(existing))):
-            message = f"no {kind} {listed(missing)} exists yet"
+            message = f"no {kind} {join_names(missing)} exists yet"
             message = or_near(message, missing, existing) if len(missing) == 1 else message
             yield note("unknown-resource", message, resource_type=kind, names=missing)

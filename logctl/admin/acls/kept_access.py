@@ -11,7 +11,7 @@ from logctl.admin.acls.explanations import acl_command
 from logctl.admin.acls.rules import OPERATIONS, Rule, rule_from
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.common.system import shell_words
 
 _SHOWN: Final = 8
@@ -85,7 +85,7 @@ def _kept_warning(group: Sequence[_KeptAccess]) -> Consequence:
     else:
         kind, state = "access-withheld", "denied"
         advice = f"to lift the denial: {shell_words.chain([acl_command('revoke', rule) for rule in deciding])}"
-    message = f"{first.principal}: {names} on {first.resource} stays {state} (by: {listed(deciding, 1)})"
+    message = f"{first.principal}: {names} on {first.resource} stays {state} (by: {join_names(deciding, 1)})"
     requested = dict.fromkeys(str(access.requested) for access in group)
     return warning(kind, message, advice, acls=list(requested), decided_by=str(deciding[0]))
 
@@ -121,7 +121,7 @@ def left_open(transition: AclTransition) -> Iterator[Consequence]:
         )
         condition = "if" if transition.settings.allow_without_acl is None else "because"
         message = (
-            f"{listed(principals)} {'keeps' if len(principals) == 1 else 'keep'} access to {listed(resources)} "
+            f"{join_names(principals)} {'keeps' if len(principals) == 1 else 'keep'} access to {join_names(resources)} "
             f"without an ACL, {condition} {ALLOW_WITHOUT_ACL}=true"
         )
         advice = "to close a resource, give its intended clients their ACLs with `logctl acl grant`"

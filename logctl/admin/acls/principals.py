@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from logctl.admin.changes.consequence import Consequence, note
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.admin.users import list_users
 from logctl.client.names import or_near
 from logctl.common.errors import LogctlError
@@ -22,6 +22,6 @@ def unknown_users(plan: Plan, session: Session, names: Iterable[str]) -> Iterato
     except LogctlError:
         return
     if users and (missing := sorted(wanted.difference(users))):
-        message = f"no SCRAM user is named {listed(missing)}"
+        message = f"no SCRAM user is named {join_names(missing)}"
         message = or_near(message, missing, users) if len(missing) == 1 else message
         yield note("unknown-user", f"{message}; users of other login methods cannot be listed", users=missing)

@@ -10,7 +10,7 @@ from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.compaction.listing import LISTED, is_settled, listed
+from logctl.admin.compaction.listing import LISTED, compaction_row, is_settled
 from logctl.admin.listings.listing import View
 from logctl.common.errors import UsageError
 
@@ -50,7 +50,7 @@ def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
     from logctl.admin.compaction.compaction import compaction_status
 
     found = compaction_status(session.cluster, topics, session.deadline)
-    items = [listed(one) for one in found.replicas if replicas or one.is_leader or one.failure]
+    items = [compaction_row(one) for one in found.replicas if replicas or one.is_leader or one.failure]
     return LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
 
 

@@ -17,7 +17,7 @@ from logctl.admin.groups.listing import (
     MEMBERS,
     ListedGroup,
     described,
-    listed,
+    group_row,
     member_item,
     with_tasks,
 )
@@ -151,14 +151,16 @@ def list_(
         names = [name for name in groups if not is_pattern(name)]
         report_listed(names, (group.name for group in found.groups), "group", session.cluster.warn_operator)
     if idle_s is None:
-        return LISTED.view([listed(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+        return LISTED.view([group_row(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
     from logctl.admin.groups.idle_groups import idle_groups
 
     search = idle_groups(session, found.groups, idle_s)
     for sentence in search.omissions:
         session.cluster.warn_operator(sentence)
     quiet, unknown, _ = search
-    view = LISTED.view([listed(group) for group in quiet], {**found.failures, **unknown}, cluster_id=found.cluster_id)
+    view = LISTED.view(
+        [group_row(group) for group in quiet], {**found.failures, **unknown}, cluster_id=found.cluster_id
+    )
     return view._replace(empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}")
 
 
@@ -271,12 +273,12 @@ def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
 
 
 def _unknown_sums(lags: list[GroupLagFacts]) -> str:
-    from logctl.admin.listings.wording import listed
+    from logctl.admin.listings.wording import join_names
 
     if not (groups := [lag["group"] for lag in lags if lag["records"] is None and lag["unknown"]]):
         return ""
     return (
-        f"in `lags`, `records` is null for groups with a partition whose lag is unknown: {listed(groups)}; "
+        f"in `lags`, `records` is null for groups with a partition whose lag is unknown: {join_names(groups)}; "
         "`logctl group lag` gives the reason, and `records_at_least` sums the other partitions"
     )
 
@@ -401,7 +403,7 @@ def peek_(
     """
     from logctl.admin.groups.peek import peek
     from logctl.admin.groups.reset import parse_scope
-    from logctl.admin.listings.wording import listed
+    from logctl.admin.listings.wording import join_names
     from logctl.admin.partitions.dashed_names import partition_words
 
     names = [*dict.fromkeys([group, *named] if group else named)]
@@ -414,7 +416,7 @@ def peek_(
     view = PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
     if not unstarted:
         return view._replace(empty=f"group {names[0]} has no unread records after its committed offsets")
-    places = listed(f"{entry.topic}:{entry.partition}" for entry in unstarted)
+    places = join_names(f"{entry.topic}:{entry.partition}" for entry in unstarted)
     session.front_end.warn(
         f"group {names[0]} has no offset in {places}; the records there may be unread, and are not shown: "
         "read them with `logctl record consume TOPIC --partition NUMBER --from beginning`"

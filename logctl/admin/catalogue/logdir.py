@@ -13,7 +13,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, listed, place
+from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, log_dir_row, place
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = N
     from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, _brokers(broker, broker_list))
-    return LISTED.view([listed(one) for one in found.found], found.failures, cluster_id=found.cluster_id)
+    return LISTED.view([log_dir_row(one) for one in found.found], found.failures, cluster_id=found.cluster_id)
 
 
 @read(DESCRIBED, example="--topic orders --sort -size", watch=Repeat())

@@ -16,7 +16,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids_text, listed
+from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids_text, node_row
 from logctl.admin.remote.drift_listing import DRIFT
 from logctl.common.errors import OperationFailed
 
@@ -101,7 +101,7 @@ def list_(session: Session) -> View:
     from logctl.admin.nodes.nodes import list_nodes
 
     found = list_nodes(session.cluster, session.deadline)
-    return LISTED.view([listed(node) for node in found.found], found.failures, cluster_id=found.cluster_id)
+    return LISTED.view([node_row(node) for node in found.found], found.failures, cluster_id=found.cluster_id)
 
 
 @read(DESCRIBED, example="1")

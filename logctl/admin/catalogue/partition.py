@@ -136,7 +136,7 @@ def moves(session: Session) -> Poll:
 
     def look(now: Session) -> View:
         found = monitor.look(now.cluster, now.deadline)
-        items = [move_listing.listed(one) for one in found.moves]
+        items = [move_listing.move_row(one) for one in found.moves]
         return move_listing.LISTED.view(items, cluster_id=now.cluster.cluster_id)
 
     return look

@@ -9,7 +9,7 @@ from typing import Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.topics.listing import (
     DESCRIBED,
     DescribedTopic,
@@ -38,7 +38,7 @@ def with_usage(session: Session, view: View, found: FoundTopics, idle_s: float |
         return view
     names, unchecked = idle_topics(session, found.topics, usage, idle_s, watch_s)
     for doubt in dict.fromkeys(unchecked.values()):
-        topics = listed((topic for topic in unchecked if unchecked[topic] == doubt), 10)
+        topics = join_names((topic for topic in unchecked if unchecked[topic] == doubt), 10)
         session.front_end.note(f"may be idle, but could not be checked ({doubt}): {topics}")
     if any(usage[name]["last_write_ms"] and usage[name]["timestamp_type"] != "LogAppendTime" for name in names):
         session.front_end.note("producers set the timestamps: a topic that was filled with old records looks idle too")

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 
 _PARTITION: Final = re.compile(r"(?<=partition )[\w.-]+:\d+")
 _NUMBER: Final = re.compile(r"(?<= )-?\d+\b")
@@ -42,8 +42,8 @@ def merged_by_partition(warnings: Iterable[str]) -> list[str]:
     for (first, text), *rest in similar.values():
         equal = {name: None for name, other in rest if other.replace(name, first, 1) == text and name != first}
         different = {name: None for name, other in rest if other.replace(name, first, 1) != text}
-        clauses = [f"likewise for {listed(equal)}"] if equal else []
-        clauses += [f"with other numbers also for {listed(different)}"] if different else []
+        clauses = [f"likewise for {join_names(equal)}"] if equal else []
+        clauses += [f"with other numbers also for {join_names(different)}"] if different else []
         merged.append("; ".join((text, *clauses)))
     return merged
 
@@ -58,7 +58,7 @@ def merged_by_kind(consequences: Iterable[Consequence]) -> list[Consequence]:
         first = entries[0]
         if len(entries) > 1:
             field, plural = _PLURALS[first.kind]
-            names = listed((entry.fields[field] for entry in entries), _NAMES_SHOWN)
+            names = join_names((entry.fields[field] for entry in entries), _NAMES_SHOWN)
             first = first._replace(message=plural.format(names=names, effect=first.message.partition("; ")[2]))
         merged.append(first)
     return merged

@@ -7,7 +7,7 @@ from enum import IntEnum
 from types import MappingProxyType
 from typing import Annotated, Any, Final, NamedTuple, TypedDict, TypeVar
 
-_Assessor = TypeVar("_Assessor")
+_Estimator = TypeVar("_Estimator")
 NOTES_ONLY: Final[set[object]] = set()
 NOT_VALIDATED: Final = "not-validated"
 BROKER_LOAD: Final = "broker-load"
@@ -76,8 +76,8 @@ def consequences_cell(entries: Iterable[ListedConsequence]) -> str | None:
     return "; ".join(texts) or None
 
 
-def notes_only(assess: _Assessor) -> _Assessor:
-    """Mark an assessor that never warns. It is not called for a change without a preview."""
+def notes_only(assess: _Estimator) -> _Estimator:
+    """Mark an estimator that never warns. It is not called for a change without a preview."""
     NOTES_ONLY.add(assess)
     return assess
 

@@ -280,7 +280,7 @@ class _Run:
         self._recorder.planned()
         try:
             yield PlanBegun(self._recorder.plan_id, len(self._left.steps))
-            yield from self._go_through_the_steps()
+            yield from self._run_steps()
             self._refuse_when_cancelled()
             if not isinstance(self._halt, Unreachable | DeadlineExceeded):
                 yield from self._verify()
@@ -313,22 +313,22 @@ class _Run:
 
     # -- steps -------------------------------------------------------------------------------------------------------
 
-    def _go_through_the_steps(self) -> Iterator[Event]:
+    def _run_steps(self) -> Iterator[Event]:
         for count, number in enumerate(self._left.steps, 1):
             step = self._plan.steps[number]
             self._refuse_when_cancelled()
             if self._halt is None:
-                yield from self._pass_the_gates(step, first=count == 1)
+                yield from self._pass_gates(step, first=count == 1)
             obstacle = self._obstacle(step)
             if obstacle is None:
-                obstacle = self._write_down_the_beginning(number)
+                obstacle = self._record_start(number)
             if obstacle is not None:
                 yield from self._leave_out(step, obstacle)
                 continue
             yield StepStarted(step, count, len(self._left.steps))
-            yield from self._take(number, step)
+            yield from self._run_step(number, step)
 
-    def _pass_the_gates(self, step: Step, *, first: bool) -> Iterator[Event]:
+    def _pass_gates(self, step: Step, *, first: bool) -> Iterator[Event]:
         backoff = Backoff()
         is_reported = False
         while sentences := self._findings(step):
@@ -373,7 +373,7 @@ class _Run:
             return OperationFailed(f"the step is disruptive, and an earlier step of the plan {cause}")
         return None
 
-    def _write_down_the_beginning(self, number: int) -> LogctlError | None:
+    def _record_start(self, number: int) -> LogctlError | None:
         try:
             self._recorder.begun(number)
         except Declined as unwritable:
@@ -390,7 +390,7 @@ class _Run:
         done = action_named(step.action)(self._session, step.arguments, False)
         return (yield from done) if isinstance(done, Generator) else done
 
-    def _take(self, number: int, step: Step) -> Iterator[Event]:
+    def _run_step(self, number: int, step: Step) -> Iterator[Event]:
         resources = about(self._plan, step)
         try:
             running = self._run_action(step)
@@ -437,7 +437,7 @@ class _Run:
         backoff, patience = Backoff(), self._deadline.at_most(_PROPAGATION_S)
         while expected:
             self._refuse_when_cancelled()
-            now = self._look(expected)
+            now = self._observe(expected)
             if patience.expired:
                 expected = yield from self._drop_ignored(expected, now)
             there = [event for change in expected if (event := self._verified(change, now))]
@@ -480,7 +480,7 @@ class _Run:
             return Verified(change, seen)
         return None
 
-    def _look(self, expected: Sequence[Change]) -> Snapshot:
+    def _observe(self, expected: Sequence[Change]) -> Snapshot:
         try:
             return observe(self._session, self._plan.wants)
         except (Unreachable, DeadlineExceeded):
@@ -508,11 +508,11 @@ class _Run:
             kinds = {Declined if isinstance(error, GateRefusal) else type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
             as_lines = any(action_facts(step.action).explains_errors for step in self._plan.steps)
-            raise _joined(kind, [str(error) for error in errors], as_lines=as_lines)
+            raise _joined_error(kind, [str(error) for error in errors], as_lines=as_lines)
         raise PartialFailure(f"{len(failed)} of {changes} changes failed", [*sentences, *self._unmet])
 
 
-def _joined(kind: type[LogctlError], sentences: Sequence[str], *, as_lines: bool) -> LogctlError:
+def _joined_error(kind: type[LogctlError], sentences: Sequence[str], *, as_lines: bool) -> LogctlError:
     message = "; ".join(dict.fromkeys(sentences))
     error = kind(message) if kind.__init__ is LogctlError.__init__ else OperationFailed(message)
     if as_lines:

@@ -50,7 +50,7 @@ class Change(NamedTuple):
 
 
 class Undo(NamedTuple):
-    """The act that takes a step back, known when the step is planned because `before` is known then."""
+    """The action that undoes a step. It is planned with the step, while the earlier state is known."""
 
     action: str
     sentence: str

@@ -12,7 +12,7 @@ from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.listings.cells import place_cell
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.local.node_engines import ENGINE_NAMES
 
 _FEW: Final = 6
@@ -157,7 +157,9 @@ def _offset_ranges(offsets: Mapping[str, int | None]) -> list[str]:
     """Return ['offsets 0 to 131 in 15 partitions of orders, refunds'], and the same for deleted offsets."""
 
     def partitions(names: Collection[str]) -> str:
-        return f"{counted(len(names), 'partition')} of {listed(sorted({name.rpartition('-')[0] for name in names}))}"
+        return (
+            f"{counted(len(names), 'partition')} of {join_names(sorted({name.rpartition('-')[0] for name in names}))}"
+        )
 
     texts = []
     if kept := {name: offset for name, offset in offsets.items() if offset is not None}:

@@ -22,7 +22,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value, with_units
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 
 _SHOWN: Final = 20
 _ROWS_SHOWN: Final = 11
@@ -302,14 +302,14 @@ def _without_tabled(plan: Plan, tabled: set[Resource]) -> Plan:
 
     def shortened(step: Step) -> Step:
         if is_described and len(plan.steps) == 1 and not step.arguments.get("assignment"):
-            return step._replace(sentence=plan.title) if plan.title == f"create {listed(step.about)}" else step
+            return step._replace(sentence=plan.title) if plan.title == f"create {join_names(step.about)}" else step
         noun = _TABLED_NOUNS.get(step.action)
         if noun is None or not step.about or not tabled.issuperset(step.about):
             return step
         if step.arguments.get("remove_members"):
             return step._replace(sentence=f"remove the members of {step.about[0]}, and change its offsets")
         is_whole_plan = len(plan.steps) == 1
-        return step._replace(sentence=plan.title if is_whole_plan else f"change the {noun} of {listed(step.about)}")
+        return step._replace(sentence=plan.title if is_whole_plan else f"change the {noun} of {join_names(step.about)}")
 
     return plan._replace(steps=tuple(map(shortened, plan.steps)))
 

@@ -11,7 +11,7 @@ from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 
 
 class PreviewTable(NamedTuple):
@@ -49,7 +49,9 @@ def deleted_groups(plan: Plan) -> PreviewTable:
         state, fields = before or {}, lost.get(resource.name)
         topics = sorted({place.rpartition("-")[0] for place in state.get("offsets", ())})
         counts = {name: f"{fields[name]:,}" if fields else None for name in ("unread", "read")}
-        rows.append({"group": resource.name, "type": state.get("type"), "topics": listed(topics, 2) or None, **counts})
+        rows.append(
+            {"group": resource.name, "type": state.get("type"), "topics": join_names(topics, 2) or None, **counts}
+        )
     notes = (
         "a consumer that returns skips the UNREAD records if its offset reset is latest,",
         "or gets the READ records again if its offset reset is earliest",

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Observe, Observer, Snapshot
     from logctl.admin.contexts.session import Session
 
-Assessor = Callable[["Plan", "Session"], Iterable["Consequence"]]
+Estimator = Callable[["Plan", "Session"], Iterable["Consequence"]]
 """Gets the whole plan, once, and a session with a deadline of its own. It only reads."""
 
 
@@ -35,7 +35,7 @@ class ResourceKind(NamedTuple):
     """Reads the states of such resources."""
     shown_by: str = "config list"
     """The command that shows such a resource."""
-    consequences: tuple[Assessor, ...] = ()
+    consequences: tuple[Estimator, ...] = ()
     """Compute what follows from a change of such resources."""
     has_wide_consequences: bool = False
     """The consequences need several nouns, so `effects/estimators.py` lists them."""
@@ -86,7 +86,7 @@ class ResourceKind(NamedTuple):
 class AddedConsequences(NamedTuple):
     """What a service adds to the consequences of a kind that is not its own."""
 
-    assess: Assessor
+    assess: Estimator
 
 
 _KAFKA: Final = {

@@ -1,6 +1,6 @@
-"""Looking at a cluster: what an operation needs to know, asked once, as an immutable snapshot.
+"""Observes a cluster: reads what an operation needs once, into an immutable snapshot.
 
-Topics and settings are looked at here. Everything else that can be changed has an observer of its own, which its
+Topics and settings are read here. Everything else that can be changed has an observer of its own, which its
 `ResourceKind` names: a function in the file of its noun, imported when it is needed.
 """
 
@@ -42,7 +42,7 @@ _MOVES_TIMEOUT_S: Final = 2.0
 
 
 class Resource(NamedTuple):
-    """What can be looked at and changed: ('topic', 'orders')."""
+    """What can be observed and changed: ('topic', 'orders')."""
 
     kind: str
     name: str
@@ -136,7 +136,7 @@ class Topic(NamedTuple):
 
 
 class SnapshotRequest(NamedTuple):
-    """What to look at: topics by name (None: all of them), with or without their settings. `near`: when one of the
+    """What to read: topics by name (None: all of them), with or without their settings. `near`: when one of the
     named does not exist, get the names that do, so that a refusal can suggest one. `settings`: whose settings to
     look at, besides those of topics. `resources`: resources of every other kind. `hidden`: also find the topics that
     the user may not describe."""
@@ -241,7 +241,7 @@ def _observe(session: Session, wants: SnapshotRequest) -> Snapshot:
     if snapshot.topics:
         snapshot = snapshot._replace(topics=with_running_moves(session.cluster, snapshot.topics, session.deadline))
     failures = dict(snapshot.failures)
-    return snapshot._replace(states=_look_at(session, wants.resources, failures), failures=failures)
+    return snapshot._replace(states=_observe_resources(session, wants.resources, failures), failures=failures)
 
 
 def moves(cluster: Cluster, deadline: Deadline) -> dict[tuple[str, int], PartitionReassignment] | None:
@@ -380,7 +380,7 @@ def _without_absent(partition: Partition, live: frozenset[int]) -> Partition:
     )
 
 
-def _look_at(
+def _observe_resources(
     session: Session, resources: Iterable[Resource], failures: dict[str, LogctlError]
 ) -> dict[Resource, State]:
     """Ask each kind's observer once, for all names of that kind."""

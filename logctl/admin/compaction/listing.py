@@ -74,7 +74,7 @@ def is_settled(view: View) -> bool:
     return all(item["state"] in ("clean", "held", "dirty", "failed", "no leader") for item in view.items)
 
 
-def listed(replica: CompactedReplica) -> ListedCompaction:
+def compaction_row(replica: CompactedReplica) -> ListedCompaction:
     topic, number = replica.place
     return {
         "name": f"{topic}:{number}",

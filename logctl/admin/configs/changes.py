@@ -128,13 +128,13 @@ class _Part:
         self.edits = edits
         self.known = {config.name: config for config in configs}
         self.names = {*self.known, *(config.name for config in of_a_broker if entity == ALL_BROKERS)}
-        self.needed = {name: edit for name, edit in edits.items() if not self._is_so(name, edit)}
+        self.needed = {name: edit for name, edit in edits.items() if not self._holds_already(name, edit)}
 
-    def _is_so(self, name: str, edit: Edit) -> bool:
+    def _holds_already(self, name: str, edit: Edit) -> bool:
         config = self.known.get(name)
         if isinstance(edit, Append | Subtract):
             entries = self._entries(name)
-            return entries is not None and not _meant(edit, entries)
+            return entries is not None and not _effective_entries(edit, entries)
         if config is None or not config.is_set:
             return edit is None
         if config.sensitive or not isinstance(edit, str):
@@ -171,7 +171,7 @@ class _Part:
     def _after(self, name: str, edit: Edit) -> str | Secret | None:
         if not isinstance(edit, Append | Subtract):
             return self._concealed(name, edit)
-        entries, meant = self._entries(name) or [], _meant(edit, self._entries(name) or [])
+        entries, meant = self._entries(name) or [], _effective_entries(edit, self._entries(name) or [])
         kept = entries + meant if isinstance(edit, Append) else [one for one in entries if one not in meant]
         return ",".join(kept)
 
@@ -268,7 +268,7 @@ _LISTED_WHEN_SET: Final = (
 """Settings of brokers that Apache Kafka lists only where they are set."""
 
 
-def _meant(edit: Append | Subtract, entries: list[str]) -> list[str]:
+def _effective_entries(edit: Append | Subtract, entries: list[str]) -> list[str]:
     """The entries of the edit that make a difference to the list."""
     return [one for one in edit.entries if (one in entries) == isinstance(edit, Subtract)]
 
@@ -327,7 +327,7 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
     is_restorable=True,
 )
 def change_settings(session: Session, arguments: ConfigArguments, dry: bool) -> dict[Any, LogctlError | None]:
-    """The action of a ChangeSettings' step."""
+    """Change the settings of one entity or of several. `dry`: the brokers validate only."""
     wanted = {Entity(part["kind"], part["name"]): part["changes"] for part in arguments.get("each") or [arguments]}
     return alter_settings(session.cluster, wanted, session.deadline, dry)
 

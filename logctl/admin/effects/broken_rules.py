@@ -14,7 +14,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.effects.assessment import with_effects
 from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.effects.topic_reader import TopicReader
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.rules.conditions import TopicValues
 from logctl.admin.rules.rules_file import SiteRules, broken_protections
 from logctl.common.errors import AccessDenied
@@ -78,6 +78,6 @@ def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) 
         unknown = f"the offsets of protected groups cannot be checked ({failure.message})"
         for entry in (entry for entry in protections if is_listing_failure or entry.covers("group", source)):
             if isinstance(failure, AccessDenied):
-                session.cluster.warn_operator(f"{unknown}; any such offsets in {listed(topics)} are deleted too")
+                session.cluster.warn_operator(f"{unknown}; any such offsets in {join_names(topics)} are deleted too")
             else:
                 yield f"{unknown}: {entry.message} ({entry.where})"

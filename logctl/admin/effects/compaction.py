@@ -15,7 +15,7 @@ from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.unread_records import GroupPositions, groups_text
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.last_write import newest_timestamps
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import now_ms
@@ -28,7 +28,7 @@ _TOPICS_ASSESSED: Final = 5
 _QUIET_MS: Final = 10_000
 
 
-def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
+def compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the consequences for topics that are compacted now or from now on, or that keep tombstones for less."""
     triggered: dict[str, list[int]] = {}
     for step in plan.steps:
@@ -59,11 +59,11 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield from _held(session, partitions, settings)
         yield from _missed_tombstones(session, partitions, settings, positions)
     if rest := topics[_TOPICS_ASSESSED:]:
-        yield unknown(f"the effect on the compaction of {listed(rest)} was not estimated", topics=rest)
+        yield unknown(f"the effect on the compaction of {join_names(rest)} was not estimated", topics=rest)
 
 
 @notes_only
-def of_triggered_size(plan: Plan, session: Session) -> Iterator[Consequence]:
+def triggered_size_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield how much data a triggered compaction reads, and the share that is not compacted yet."""
     steps = [step for step in plan.steps if step.action in ("compaction.trigger", "compaction.hurry")]
     if not (places := {(topic, number) for step in steps for topic, number in step.arguments["places"]}):
@@ -81,7 +81,7 @@ def of_triggered_size(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 @notes_only
-def of_active_segments(plan: Plan, session: Session) -> Iterator[Consequence]:
+def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what becomes of the active segments on a cluster that closes them only on a write."""
     for arguments in (step.arguments for step in plan.steps if step.action == "compaction.hurry"):
         places = [(topic, number) for topic, number in arguments["places"]]
@@ -99,7 +99,7 @@ def of_active_segments(plan: Plan, session: Session) -> Iterator[Consequence]:
         quiet = by_topic(sorted(place for place, at_ms in newest.items() if at_ms < now_ms() - _QUIET_MS))
         message = "a partition that gets no write during the command keeps its active segment uncompacted"
         if quiet:
-            names = listed(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
+            names = join_names(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
             message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
         yield note("partitions-quiet", message, "to compact quiet partitions too, add --close-segments", quiet=quiet)
 

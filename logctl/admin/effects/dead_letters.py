@@ -93,7 +93,7 @@ def _switched(names: Collection[str], changes: Mapping[str, bool]) -> frozenset[
     return frozenset(name for name in (*names, *changes) if changes.get(name, True))
 
 
-def of_dead_letters(plan: Plan, session: Session) -> Iterator[Consequence]:
+def dead_letter_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield each dead-letter topic that the plan names although it cannot work, or that stops working."""
     planned = _PlannedSetup(plan)
     present = _present_topics(session) if planned.may_harm_other_groups(session) else {}

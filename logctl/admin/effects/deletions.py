@@ -15,7 +15,7 @@ from logctl.admin.groups.topic_readers import TopicReader
 from logctl.admin.groups.unread_records import GroupPositions, reason_of
 from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import parse_place
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.admin.topics.sizes import topic_sizes
@@ -42,7 +42,7 @@ _WRITER_EFFECTS: Final = {
 _Spans = dict[TopicPartition, tuple[int, int]]
 
 
-def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+def deleted_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the contents and the users of each deleted topic; of very many topics, those with readers first."""
     topics = [str(step.arguments["name"]) for step in plan.steps if step.action == "topic.delete"]
     if not topics:
@@ -79,7 +79,7 @@ def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:
         yield warning("topic-written", message, topic=topic, auto_create=auto_create, **writes._asdict())
 
 
-def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
+def trimmed_log_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the number of records that each topic loses, and the groups that have not read them."""
     by_topic: dict[str, _Spans] = {}
     for resource, before, after in plan.changes:
@@ -125,7 +125,7 @@ def _deleted_topic(
     ]
     read_by = "no consumer group visible to you reads it"
     if readers:
-        read_by = f"read by {listed(readers, readers_shown)}{unread.caveat}"
+        read_by = f"read by {join_names(readers, readers_shown)}{unread.caveat}"
     elif positions.doubt:
         read_by = f"the groups that read it are unknown ({positions.doubt})"
     if owner is not None:

@@ -13,7 +13,7 @@ from logctl.admin.contexts.session import Session
 _SETTING: Final = "share.delivery.count.limit"
 
 
-def of_delivery_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
+def delivery_limit_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each group whose limit becomes 2: its last attempt still delivers whole batches."""
     for (kind, name), _, after in plan.changes:
         if kind == "group" and same_value(_SETTING, "int", ((after or {}).get("configs") or {}).get(_SETTING), "2"):

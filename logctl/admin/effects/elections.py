@@ -10,7 +10,7 @@ from logctl.admin.changes.consequence import Consequence, note, notes_only, warn
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partitions
 from logctl.admin.partitions.elections import loss_sentence
 from logctl.admin.partitions.partitions import place_text
@@ -20,7 +20,7 @@ _NAMED_MAX: Final = 10
 
 
 @notes_only
-def of_preferred_elections(plan: Plan, session: Session) -> Iterator[Consequence]:
+def preferred_election_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the number of leaderships that each broker gains or loses."""
     balance = Counter[int]()
     for resource, before, after in plan.changes:
@@ -34,10 +34,10 @@ def of_preferred_elections(plan: Plan, session: Session) -> Iterator[Consequence
             for broker, count in changed.items()
         )
         by_broker = {str(broker): count for broker, count in changed.items()}
-        yield note("leaders-change", f"as leader, {listed(texts, 10)}", by_broker=by_broker)
+        yield note("leaders-change", f"as leader, {join_names(texts, 10)}", by_broker=by_broker)
 
 
-def of_unclean_elections(plan: Plan, session: Session) -> Iterator[Consequence]:
+def unclean_election_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the partitions that can lose records, and the stopped brokers that have all of their records."""
     places = [
         (topic, number)

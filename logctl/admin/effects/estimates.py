@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.resource_kinds import AddedConsequences, Assessor, resource_kind
+from logctl.admin.changes.resource_kinds import AddedConsequences, Estimator, resource_kind
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
 from logctl.client.deadline import Deadline
@@ -25,19 +25,19 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
     if not plan.steps:
         return tuple(event.consequence for event in check_aims(plan, session))
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
-    assessors = dict.fromkeys(assess for kind in dict.fromkeys(kinds) for assess in _assessors(kind))
+    estimators = dict.fromkeys(estimate for kind in dict.fromkeys(kinds) for estimate in _estimators(kind))
     consequences = [
         consequence
-        for assess in assessors
-        if not (warnings_only and assess in NOTES_ONLY)
-        for consequence in _assessed(assess, plan, session)
+        for estimate in estimators
+        if not (warnings_only and estimate in NOTES_ONLY)
+        for consequence in _estimated(estimate, plan, session)
         if not warnings_only or consequence.severity is Severity.WARNING
     ]
     reverts = plan.state_files.reverts if plan.state_files else ()
     return tuple(sorted((*reverts, *consequences), key=lambda consequence: -consequence.severity))
 
 
-def _assessors(kind: str) -> list[Assessor]:
+def _estimators(kind: str) -> list[Estimator]:
     added = hooks(lambda plugin: plugin.consequences.get(kind, ""), AddedConsequences)
     own = resource_kind(kind).consequences
     if resource_kind(kind).has_wide_consequences:
@@ -47,10 +47,10 @@ def _assessors(kind: str) -> list[Assessor]:
     return [*own, *(service.assess for service in added)]
 
 
-def _assessed(assess: Assessor, plan: Plan, session: Session) -> Iterator[Consequence]:
+def _estimated(estimate: Estimator, plan: Plan, session: Session) -> Iterator[Consequence]:
     deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
     try:
-        yield from assess(plan, session._replace(deadline=deadline))
+        yield from estimate(plan, session._replace(deadline=deadline))
     except LogctlError as error:
         yield unknown(f"some consequences could not be computed: {error.message}")
     session.deadline.extend(deadline.elapsed_s)

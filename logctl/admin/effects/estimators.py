@@ -2,60 +2,64 @@
 
 from typing import Final
 
-from logctl.admin.changes.resource_kinds import Assessor
-from logctl.admin.effects.compaction import of_active_segments, of_compaction, of_triggered_size
-from logctl.admin.effects.dead_letters import of_dead_letters
-from logctl.admin.effects.deletions import of_deleted_topics, of_trimmed_logs
-from logctl.admin.effects.delivery_limit import of_delivery_limit
-from logctl.admin.effects.elections import of_preferred_elections, of_unclean_elections
-from logctl.admin.effects.features import of_features
-from logctl.admin.effects.inherited_settings import of_broker_settings, of_defaults
-from logctl.admin.effects.new_partitions import of_new_partitions
-from logctl.admin.effects.retention import (
-    of_disabled_tiering,
-    of_local_retention,
-    of_retention,
-    of_unused_retention,
+from logctl.admin.changes.resource_kinds import Estimator
+from logctl.admin.effects.compaction import (
+    active_segment_consequences,
+    compaction_consequences,
+    triggered_size_consequences,
 )
-from logctl.admin.effects.service_topics import of_application_topics, of_service_topics
+from logctl.admin.effects.dead_letters import dead_letter_consequences
+from logctl.admin.effects.deletions import deleted_topic_consequences, trimmed_log_consequences
+from logctl.admin.effects.delivery_limit import delivery_limit_consequences
+from logctl.admin.effects.elections import preferred_election_consequences, unclean_election_consequences
+from logctl.admin.effects.features import feature_consequences
+from logctl.admin.effects.inherited_settings import broker_setting_consequences, default_consequences
+from logctl.admin.effects.new_partitions import new_partition_consequences
+from logctl.admin.effects.retention import (
+    disabled_tiering_consequences,
+    local_retention_consequences,
+    retention_consequences,
+    unused_retention_consequences,
+)
+from logctl.admin.effects.service_topics import application_topic_consequences, service_topic_consequences
 from logctl.admin.effects.topics import (
-    of_added_partitions,
-    of_batch_limit,
-    of_new_topics,
-    of_unsupported_settings,
-    of_write_tolerance,
+    added_partition_consequences,
+    batch_limit_consequences,
+    new_topic_consequences,
+    unsupported_setting_consequences,
+    write_tolerance_consequences,
 )
 
-ESTIMATORS: Final[dict[str, tuple[Assessor, ...]]] = {
-    "compaction": (of_triggered_size, of_active_segments, of_compaction),
+ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
+    "compaction": (triggered_size_consequences, active_segment_consequences, compaction_consequences),
     "config": (
-        of_dead_letters,
-        of_delivery_limit,
-        of_broker_settings,
-        of_write_tolerance,
-        of_retention,
-        of_compaction,
-        of_batch_limit,
-        of_defaults,
+        dead_letter_consequences,
+        delivery_limit_consequences,
+        broker_setting_consequences,
+        write_tolerance_consequences,
+        retention_consequences,
+        compaction_consequences,
+        batch_limit_consequences,
+        default_consequences,
     ),
-    "feature": (of_features, of_dead_letters),
-    "log": (of_service_topics, of_application_topics, of_trimmed_logs),
-    "partition": (of_preferred_elections, of_unclean_elections),
-    "tier": (of_retention, of_local_retention),
+    "feature": (feature_consequences, dead_letter_consequences),
+    "log": (service_topic_consequences, application_topic_consequences, trimmed_log_consequences),
+    "partition": (preferred_election_consequences, unclean_election_consequences),
+    "tier": (retention_consequences, local_retention_consequences),
     "topic": (
-        of_new_partitions,
-        of_service_topics,
-        of_application_topics,
-        of_dead_letters,
-        of_deleted_topics,
-        of_retention,
-        of_unused_retention,
-        of_disabled_tiering,
-        of_new_topics,
-        of_unsupported_settings,
-        of_write_tolerance,
-        of_added_partitions,
-        of_batch_limit,
-        of_compaction,
+        new_partition_consequences,
+        service_topic_consequences,
+        application_topic_consequences,
+        dead_letter_consequences,
+        deleted_topic_consequences,
+        retention_consequences,
+        unused_retention_consequences,
+        disabled_tiering_consequences,
+        new_topic_consequences,
+        unsupported_setting_consequences,
+        write_tolerance_consequences,
+        added_partition_consequences,
+        batch_limit_consequences,
+        compaction_consequences,
     ),
 }

@@ -9,12 +9,12 @@ from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, served_groups
-from logctl.admin.listings.wording import listed, with_noun
+from logctl.admin.listings.wording import join_names, with_noun
 
 _GROUP_TYPES: Final = {"group.version": "consumer", "share.version": "share", "streams.version": "streams"}
 
 
-def of_features(plan: Plan, session: Session) -> Iterator[Consequence]:
+def feature_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield, for each feature that goes to level 0, the groups that use its protocol."""
     disabled = [
         resource.name
@@ -34,4 +34,4 @@ def of_features(plan: Plan, session: Session) -> Iterator[Consequence]:
             advice = "first restart their consumers with group.protocol=classic" if protocol == "consumer" else ""
             yield warning("protocol-disabled", message, advice, feature=feature, groups=groups)
     if served.failures:
-        yield unknown(f"some brokers did not list their groups, so more groups may need {listed(disabled)}")
+        yield unknown(f"some brokers did not list their groups, so more groups may need {join_names(disabled)}")

@@ -13,13 +13,13 @@ from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState
 from logctl.admin.configs.inheritance import BROKER_SETTINGS, inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import Entity, describe_each
 
 _ENTITIES_ASSESSED: Final = 20
 
 
-def of_broker_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+def broker_setting_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the topics that inherit each changed setting of a broker, and the hidden topics that may inherit it."""
     heirs: dict[tuple[Entity, str], list[TopicState]] = {}
     for _, topic, source, edited in plan.transitions:
@@ -29,19 +29,19 @@ def of_broker_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
         visible = sorted({topic.name for topic in topics if not topic.is_hidden} - {OTHER_TOPICS})
         hidden = {topic.name for topic in topics if topic.is_hidden}
         noun = "visible topic" if hidden else "topic" if visible else "existing topic"
-        named = f"{counted(len(visible), noun)}: {listed(visible, 5)}" if visible else f"no {noun}"
+        named = f"{counted(len(visible), noun)}: {join_names(visible, 5)}" if visible else f"no {noun}"
         yield note("setting-inherited", f"{name} of {source} is inherited by {named}", setting=name, topics=visible)
         if hidden:
             names, is_complete = sorted(hidden - {OTHER_TOPICS}), OTHER_TOPICS not in hidden
             amount = counted(len(names), "topic") if is_complete else "an unknown number of topics"
             message = f"{name} of {source} may also reach {amount} whose settings this user cannot read"
-            message += f": {listed(names, 5)}" if names else ""
+            message += f": {join_names(names, 5)}" if names else ""
             advice = "for the effect on all topics, preview the change with a login that may describe their settings"
             yield warning("hidden-topics", message, advice, setting=name, topics=names, complete=is_complete)
 
 
 @notes_only
-def of_defaults(plan: Plan, session: Session) -> Iterator[Consequence]:
+def default_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the value that a setting inherits, where the plan overrides that value or returns to it."""
     names: dict[Entity, list[str]] = {}
     for resource, before, after in plan.changes:

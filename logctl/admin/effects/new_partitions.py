@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from logctl.admin.topics.group_starts import TopicGrowth
 
 
-def of_new_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
+def new_partition_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield, for each topic that grows, the groups that get offset 0 in the new partitions, and the groups at risk."""
     if all(step.action != "topic.add_partitions" for step in plan.steps):
         return

@@ -29,7 +29,7 @@ from logctl.admin.configs.losses import (
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, remote_parts, tier_status
@@ -62,7 +62,7 @@ class _Cut(NamedTuple):
     awaiting_bytes: int
 
 
-def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+def retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter retention deletes now, and the groups that have not read those records."""
     losing = plan.topics_losing_records
     wanted = _new_limits((transition for transition in plan.transitions if transition.after.name in losing), "")
@@ -79,10 +79,10 @@ def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
                 consequences.append(unknown(message))
     yield from consequences
     if rest := topics[_TOPICS_ASSESSED:]:
-        yield unknown(f"what the new retention deletes of {listed(rest)} was not estimated", topics=rest)
+        yield unknown(f"what the new retention deletes of {join_names(rest)} was not estimated", topics=rest)
 
 
-def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+def unused_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for the topics that get a retention limit, and whose policy is only `compact`."""
     if topics := sorted(
         topic.name
@@ -99,12 +99,12 @@ def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 @notes_only
-def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+def local_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter local retention moves off the disks."""
     cluster, deadline = session.cluster, session.deadline
     wanted = _new_limits(plan.transitions, "local.")
     if rest := list(wanted)[_TOPICS_ASSESSED:]:
-        yield unknown(f"what the new local retention removes of {listed(rest)} was not estimated", topics=rest)
+        yield unknown(f"what the new local retention removes of {join_names(rest)} was not estimated", topics=rest)
     for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
         try:
             settings, sizes, segment_bytes = _logs(cluster, topic, deadline)
@@ -122,7 +122,7 @@ def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield note("local-retention", message, topic=topic, removed_bytes=moved)
 
 
-def of_disabled_tiering(plan: Plan, session: Session) -> Iterator[Consequence]:
+def disabled_tiering_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the records that are lost when tiered storage is switched off. Any replica may lead next, so the replica
     with the shortest local log counts."""
     topics = [entry.after.name for entry in plan.transitions if entry.is_measurable and ends_tiering(entry)]

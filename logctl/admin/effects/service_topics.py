@@ -19,7 +19,7 @@ from logctl.tier.names import METADATA_TOPIC
 _POLICY: Final = "cleanup.policy"
 
 
-def of_service_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+def service_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each harm."""
     harms = dict.fromkeys(_harms(plan))
     held = service_topics(session.cluster, {topic for topic, _ in harms}, session.deadline) if harms else {}
@@ -30,9 +30,9 @@ def of_service_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield warning("service-state", message, topic=topic, role=content.role)
 
 
-def of_application_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+def application_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each topic of a Kafka Streams application that gets partitions, and for each changelog that
-    may lose records. A deletion names the application in `of_deleted_topics`."""
+    may lose records. A deletion names the application in `deleted_topic_consequences`."""
     grown = {step.arguments["name"] for step in plan.steps if step.action == "topic.add_partitions"}
     cut = plan.topics_losing_records - {step.arguments["name"] for step in plan.steps if step.action == "topic.delete"}
     internal = application_topics(session.cluster, grown | cut, session.deadline)

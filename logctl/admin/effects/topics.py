@@ -12,7 +12,7 @@ from logctl.admin.changes.topic_transition import net_transitions
 from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.listings.wording import counted, listed, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.topics.min_isr import tolerance_text
 from logctl.client.description import Support, Trait, description_of
 
@@ -22,7 +22,7 @@ _BATCH_LIMITS: Final = ("max.message.bytes", "segment.bytes")
 _TOPICS_SAMPLED: Final = 3
 
 
-def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
+def write_tolerance_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield how many brokers may fail before writes stop, for new topics and for a new min.insync.replicas. Topics
     with the same numbers share a consequence."""
     moved = {topic for step in plan.steps for topic in step.arguments.get("factor_topics", ())}
@@ -37,7 +37,9 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
         is_harmful = minimum > factor or factor == minimum > 1
         brokers = len(session.cluster.brokers)
         if created and factor > brokers and description_of(session.cluster, session.deadline).is_standard:
-            message = f"{listed(topics)} would have {factor} replicas, but only {counted(brokers, 'running broker')}"
+            message = (
+                f"{join_names(topics)} would have {factor} replicas, but only {counted(brokers, 'running broker')}"
+            )
             yield warning("too-few-brokers", message, topics=topics, replication_factor=factor, brokers=brokers)
         elif is_harmful or brokers > 1:
             yield Consequence(
@@ -49,7 +51,7 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
             )
 
 
-def of_unsupported_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+def unsupported_setting_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the topic settings that the cluster is known to refuse or to ignore. An ignored setting is only a note,
     because the result of the change names that setting."""
     changes = [change for change in plan.changes if change.resource.kind == "topic" and _configs(change)]
@@ -67,7 +69,7 @@ def of_unsupported_settings(plan: Plan, session: Session) -> Iterator[Consequenc
 
 
 @notes_only
-def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+def new_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what new topics get from the plan and from the brokers' defaults. Equal topics share a consequence."""
     by_shape: dict[tuple[Any, ...], list[str]] = {}
     for topic in (transition.after for transition in net_transitions(plan.transitions) if transition.after.is_new):
@@ -78,7 +80,7 @@ def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
         if parts := parts + _kept_records(policy, retention_ms, retention_bytes):
             noun = "topic" if len(topics) == 1 else "topics"
             yield note(
-                "topic-created", f"new {noun} {listed(topics)}: {', '.join(parts)}",
+                "topic-created", f"new {noun} {join_names(topics)}: {', '.join(parts)}",
                 topics=topics, partitions=partitions, replication_factor=factor, cleanup_policy=policy,
                 retention_ms=retention_ms, retention_bytes=retention_bytes,
             )  # fmt: skip
@@ -94,7 +96,7 @@ def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes:
 
 
 @notes_only
-def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
+def added_partition_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the share of keys whose new records go to another partition. Topics without keys have none."""
     grown = [
         (resource.name, before["partitions"], after["partitions"])
@@ -110,7 +112,7 @@ def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield note("keys-move", f"{message} to another partition", advice, topic=topic, share=round(share, 4))
 
 
-def of_batch_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
+def batch_limit_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each topic with a recent batch that a lower limit would refuse."""
     limits: dict[str, int] = {}
     for before, after, _, edited in (transition for transition in plan.transitions if transition.is_measurable):
@@ -139,7 +141,9 @@ def of_batch_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
             )
             yield note("batches-fit", message, topic=topic, batch_bytes=batch_bytes)
     if unread := sorted(limits.keys() - largest.keys()):
-        yield unknown(f"the recent batches of {listed(unread)} were not read, and may exceed the limit", topics=unread)
+        yield unknown(
+            f"the recent batches of {join_names(unread)} were not read, and may exceed the limit", topics=unread
+        )
 
 
 def _described(factor: int, minimum: int) -> str:

@@ -18,7 +18,7 @@ from logctl.admin.groups.peek import records_between
 from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
@@ -41,7 +41,7 @@ class _Log(NamedTuple):
 _Logs = Mapping[TopicPartition, _Log]
 
 
-def of_offsets(plan: Plan, session: Session) -> Iterator[Consequence]:
+def offset_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the consequences for each group whose offsets the plan sets or deletes."""
     wanted: dict[str, dict[TopicPartition, int | None]] = {}
     deleted, emptied = set(), set()
@@ -54,10 +54,10 @@ def of_offsets(plan: Plan, session: Session) -> Iterator[Consequence]:
                 deleted.add(group)
             if step.arguments.get("remove_members"):
                 emptied.add(group)
-    yield from of_new_offsets(session, wanted, deleted, emptied)
+    yield from new_offset_consequences(session, wanted, deleted, emptied)
 
 
-def of_new_offsets(
+def new_offset_consequences(
     session: Session, wanted: Mapping[str, Offsets], deleted: Collection[str] = (), emptied: Collection[str] = ()
 ) -> Iterator[Consequence]:
     """Yield the consequences of these offsets by group; None deletes an offset. The groups in `deleted` lose all their
@@ -165,7 +165,7 @@ def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs, state:
     unread = _unread(offsets, logs, positions(state).keys() - offsets.keys())
     read = sum(logs[at].read(offset) for at, offset in offsets.items())
     topics = sorted({topic for topic, _ in offsets})
-    message = f"group {group} loses its position in {listed(topics)}"
+    message = f"group {group} loses its position in {join_names(topics)}"
     skipped = unread.qualified(counted(unread.known, "unread record"))
     outcomes = [f"skips {skipped} with {setting}=latest"] if unread.total else []
     outcomes += [f"reads {counted(read, 'record')} again with {setting}=earliest"] if read else []
@@ -191,7 +191,7 @@ def _rejoining(
     yield warning("members-removed", message, group=group, members=members, remaining=0, repeated_at_most=at_most)
 
 
-def of_removed_members(plan: Plan, session: Session) -> Iterator[Consequence]:
+def removed_member_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield, for each group, where the partitions of its removed members go, and what may be read again."""
     removed: dict[str, set[str]] = {}
     for step in plan.steps:

@@ -11,7 +11,7 @@ from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.listings.period import Period
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.records.sample import Span, glance
 from logctl.admin.timeline.changes import group_filter, related_changes
 from logctl.admin.timeline.events import GroupEvent
@@ -117,6 +117,6 @@ def _present_lag(
     if lag is None:
         raise NotFound(f"group {group} does not exist", "name one group, not a pattern; `logctl group list` lists them")
     raise NotFound(
-        f"group {group} has neither an offset nor an assignment in {listed(unread) if unread else 'any topic'}",
+        f"group {group} has neither an offset nor an assignment in {join_names(unread) if unread else 'any topic'}",
         "run `logctl group lag GROUP` to see a group's topics, or `logctl topic history TOPIC` for the writes alone",
     )

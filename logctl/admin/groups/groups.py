@@ -147,7 +147,7 @@ def describe_groups(coordinators: Coordinators, selection: GroupSelection, deadl
     Raises OperationFailed, with near names, when none of those named exists.
     """
     cluster = coordinators.cluster
-    kinds, failures = meant(coordinators, selection, deadline)
+    kinds, failures = select_groups(coordinators, selection, deadline)
     groups, refused, unknown = describe(coordinators, kinds, deadline)
     failures.update(refused)
     if unknown:
@@ -155,7 +155,7 @@ def describe_groups(coordinators: Coordinators, selection: GroupSelection, deadl
     return FoundGroups([groups[name] for name in sorted(groups)], failures, cluster.cluster_id)
 
 
-def meant(
+def select_groups(
     coordinators: Coordinators, selection: GroupSelection, deadline: Deadline
 ) -> tuple[dict[str, GroupOverview | None], dict[str, LogctlError]]:
     """Return the names to ask about, each as it was listed, or None for a name that must exist and was not looked for.

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import group_activity
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import group_prefixes
 from logctl.client.admin.group_kinds import IDLE_STATES
 from logctl.client.admin.groups import GroupOverview
@@ -26,7 +26,7 @@ class IdleGroups(NamedTuple):
     def omissions(self) -> list[str]:
         """Return a sentence that names the groups of services, if any were left out."""
         reason = "groups of services are left out, because a paused service still needs its offsets"
-        return [f"{reason}: {listed(self.of_services, 10)}"] if self.of_services else []
+        return [f"{reason}: {join_names(self.of_services, 10)}"] if self.of_services else []
 
 
 def idle_groups(session: Session, groups: Sequence[GroupOverview], idle_s: float) -> IdleGroups:

@@ -4,7 +4,7 @@ from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.groups.changes import delete, observe_groups, set_offsets
-from logctl.admin.groups.consequences import of_offsets, of_removed_members
+from logctl.admin.groups.consequences import offset_consequences, removed_member_consequences
 from logctl.admin.groups.members import observe_members, remove
 from logctl.admin.groups.overwritten import check_offsets, refuse_late_undo
 
@@ -12,7 +12,7 @@ GROUP_KIND: Final = ResourceKind(
     "group",
     actions=(set_offsets, delete),
     observe=observe_groups,
-    consequences=(of_offsets,),
+    consequences=(offset_consequences,),
     check_aim=check_offsets,
     check_undo=refuse_late_undo,
     shown_by="group describe",
@@ -21,5 +21,9 @@ GROUP_KIND: Final = ResourceKind(
     contested_by="still-committing",
 )
 MEMBER_KIND: Final = ResourceKind(
-    "member", actions=(remove,), observe=observe_members, consequences=(of_removed_members,), shown_by="group members"
+    "member",
+    actions=(remove,),
+    observe=observe_members,
+    consequences=(removed_member_consequences,),
+    shown_by="group members",
 )

@@ -10,7 +10,7 @@ from collections.abc import Collection, Container, Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
+from logctl.admin.groups.groups import FoundGroups, GroupSelection, select_groups, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.lag_ages import TimeLagReader
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag, PartitionLag
@@ -59,7 +59,7 @@ def lag_of_groups(
     if cluster.reading is not None:
         cluster.lookup(deadline, sorted({OFFSETS_TOPIC, *(topics or ())}))
         connect_ahead(cluster)
-    selected, failures = meant(coordinators, selection, deadline)
+    selected, failures = select_groups(coordinators, selection, deadline)
     metadata = TopicLookups(cluster, failures, deadline)
     if topics is not None:
         metadata.restrict(topics)

@@ -172,7 +172,7 @@ def _count(assignment: Mapping[str, list[int]] | None) -> object:
     return None if assignment is None else sum(map(len, assignment.values()))
 
 
-def listed(group: GroupOverview) -> ListedGroup:
+def group_row(group: GroupOverview) -> ListedGroup:
     return {
         "name": group.name,
         "type": group.kind.lower() or None,

@@ -16,7 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import matching_hint, or_near, refuse_patterns
@@ -45,7 +45,7 @@ def is_live(state: State) -> bool:
 def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
     """Return the refusal for a group that has members."""
     members = list(dict.fromkeys(state["members"]))
-    shown = listed(members, 5)
+    shown = join_names(members, 5)
     suffix = f"; its members: {shown}" if shown else ""
     return OperationFailed(
         f"group {name} is {state['state']}, and must be empty{suffix}",
@@ -58,7 +58,7 @@ def positions(state: State) -> dict[TopicPartition, int]:
     return {} if state is None else {place(name): offset for name, offset in state["offsets"].items()}
 
 
-def moving(
+def plan_offset_change(
     group: str, state: State, offsets: Mapping[TopicPartition, int], sentence: str, source: State = None
 ) -> tuple[Change, Step]:
     """Return the change and the step that put a group at `offsets`, with its undo. `source`: the copied group."""
@@ -109,7 +109,7 @@ def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPart
             parts.append(f"{place_text(at)} {current[at]} -> {offset} ({offset - current[at]:+})")
         else:
             parts.append(f"{place_text(at)} no offset -> {offset}")
-    return listed(parts, _NAMED)
+    return join_names(parts, _NAMED)
 
 
 # -- copying -----------------------------------------------------------------------------------------------------------
@@ -166,7 +166,7 @@ class CloneOffsets(NamedTuple):
             note = f"group {self.target} already has the committed offsets of {self.source}"
             return Plan(title, notes=(note,), warnings=warnings)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
-        change, step = moving(self.target, target, new, sentence, source)
+        change, step = plan_offset_change(self.target, target, new, sentence, source)
         if is_live(source):
             warnings += (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
         wants = SnapshotRequest(resources=(group_resource(self.target),))
@@ -232,7 +232,7 @@ class DeleteOffsets(NamedTuple):
             set_offsets.name, f"restore the deleted offsets of group {self.group}",
             _arguments(self.group, kind, {at: current[at] for at in gone}, state),
         )  # fmt: skip
-        partitions = listed(map(place_text, gone), _NAMED)
+        partitions = join_names(map(place_text, gone), _NAMED)
         step = Step(
             set_offsets.name, f"delete the committed offsets of group {self.group} in {partitions}",
             _arguments(self.group, kind, dict.fromkeys(gone)), about=(resource,),
@@ -291,7 +291,7 @@ class DeleteGroups(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         live = [name for name in self.names if self.skip_live and is_live(state_of_group(snapshot, name))]
         names = [name for name in self.names if name not in live]
-        kept = (f"groups with members are not deleted: {listed(live, _NAMED)}",) if live else ()
+        kept = (f"groups with members are not deleted: {join_names(live, _NAMED)}",) if live else ()
         title = "delete " + (f"group {names[0]}" if len(names) == 1 else f"{len(names)} groups")
         changes, steps = [], []
         notes = ["no group can be deleted"] if self.skip_live and not names else []

@@ -16,7 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.operations import is_live
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import StalePlan
@@ -65,7 +65,7 @@ def _moved(change: Change, seen: State) -> str:
     now = (seen or {}).get("offsets", {})
     wanted = dict.fromkeys(now) if change.after is None else change.after.get("offsets", {})
     moved = (key for key, offset in wanted.items() if now.get(key) != offset)
-    return listed(f"{place_text(place(key))} is at {now.get(key, 'no offset')}" for key in moved)
+    return join_names(f"{place_text(place(key))} is at {now.get(key, 'no offset')}" for key in moved)
 
 
 def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
@@ -85,4 +85,4 @@ def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
         reset = find("group", "reset").command_line({"groups": [name for name in old if old[name]], "from_file": "-"})
         command = f"{shell_words.print_lines(rows)} | {reset} -y"
         hint = f"to return to the old offsets anyway, stop the consumers and run: {command}"
-    raise StalePlan(f"{listed(moved)}, so an undo would skip or repeat records", hint)
+    raise StalePlan(f"{join_names(moved)}, so an undo would skip or repeat records", hint)

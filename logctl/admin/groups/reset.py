@@ -28,7 +28,7 @@ from logctl.admin.groups.operations import (
     is_live,
     live_group,
     moves_text,
-    moving,
+    plan_offset_change,
     positions,
     state_of_group,
 )
@@ -130,7 +130,9 @@ class ResetGroups(NamedTuple):
             if state is None:
                 hint = unknown_group(name, self.existing).hint if near_names(name, self.existing) else ""
                 warnings.append(f"group {name} does not exist and will be created" + (f"; {hint}" if hint else ""))
-            change, step = moving(name, state, new, f"reset the offsets of group {name}: {moves_text(current, new)}")
+            change, step = plan_offset_change(
+                name, state, new, f"reset the offsets of group {name}: {moves_text(current, new)}"
+            )
             if self.remove_members and state is not None:
                 change, step = with_removal(change, step, state)
             changes.append(change)

@@ -12,7 +12,7 @@ import csv
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import VALUES_MAX, too_many_values
@@ -72,7 +72,7 @@ def read_positions(
             raise UsageError(f"{where}: partition {partition} of topic {topic} is named twice")
         positions.setdefault(group, {})[place] = _number(offset, f"{where}: the offset", _LARGEST_OFFSET)
     if skipped:
-        warn(f"not reset, because {source} has no offset for them: {listed(skipped)}")
+        warn(f"not reset, because {source} has no offset for them: {join_names(skipped)}")
     return {group: positions[group] for group in wanted if group in positions}
 
 

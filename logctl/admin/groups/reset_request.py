@@ -24,7 +24,7 @@ from logctl.admin.groups.reset import (
     prepare,
 )
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.dashed_names import partition_words, refuse_dashed
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.names import refuse_patterns
@@ -120,7 +120,7 @@ class ResetRequest(NamedTuple):
         named = ((topic, number) for topic in numbers for number in numbers[topic] or ())
         absent += [f"partition {place_text(partition)}" for partition in named if partition not in found]
         if absent:
-            warnings.append(f"not reset, because the file has no selected offset: {listed(absent)}")
+            warnings.append(f"not reset, because the file has no selected offset: {join_names(absent)}")
         return selected
 
 
@@ -135,7 +135,7 @@ def read_offsets_file(
     if not filed:
         raise UsageError(f"{source} has no offsets for group {' or '.join(names)}")
     if absent := [name for name in names if name not in filed]:
-        warn(f"{source} has no offsets for these groups, which are not reset: {listed(absent)}")
+        warn(f"{source} has no offsets for these groups, which are not reset: {join_names(absent)}")
     return filed
 
 

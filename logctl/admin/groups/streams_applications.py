@@ -19,7 +19,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
-from logctl.admin.groups.groups import GroupSelection, meant
+from logctl.admin.groups.groups import GroupSelection, select_groups
 from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
 from logctl.admin.groups.streams_instances import has_stream_threads
 from logctl.admin.groups.streams_ownership import (
@@ -144,7 +144,7 @@ class _Groups:
         self.listing_failures: dict[str, LogctlError] = {}
 
     def read_listed(self) -> None:
-        listed, self.listing_failures = meant(self._coordinators, GroupSelection(), self._deadline)
+        listed, self.listing_failures = select_groups(self._coordinators, GroupSelection(), self._deadline)
         kinds = CLASSIC, STREAMS
         self._read({name: group for name, group in listed.items() if group and group.kind.lower() in kinds})
         if isinstance(describe(self._coordinators, {_PROBE: None}, self._deadline).failures.get(_PROBE), AccessDenied):
@@ -181,7 +181,7 @@ class _Groups:
         return GroupEvidence(frozenset(reads), frozenset(_declared(group.subtopologies)))
 
     def names(self) -> list[str]:
-        return list(meant(self._coordinators, GroupSelection(), self._deadline)[0])
+        return list(select_groups(self._coordinators, GroupSelection(), self._deadline)[0])
 
 
 def _declared(subtopologies: Sequence[Any]) -> set[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final, Literal, NamedTuple
 
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.group_kinds import STREAMS, Group
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -120,7 +120,7 @@ def statuses_of(group: Group, counts: Mapping[str, int]) -> tuple[TopologyStatus
     does not exist; a topic of which that is unknown has no entry."""
     statuses = list(_topic_statuses(group, counts)) if is_unready(group) else []
     if stale := [member for member in group.members if member.entry.topology_epoch < group.topology_epoch]:
-        clients = listed(sorted({member.sentence for member in stale}))
+        clients = join_names(sorted({member.sentence for member in stale}))
         statuses.append(TopologyStatus("stale-topology", f"an older topology runs in {clients}"))
     return tuple(statuses)
 
@@ -134,12 +134,12 @@ def _topic_statuses(group: Group, counts: Mapping[str, int]) -> Iterator[Topolog
         details = (
             f"{topic} has {counted(counts[topic], 'partition')} instead of {needed}" for topic, needed in wrong.items()
         )
-        yield TopologyStatus("incorrectly-partitioned-topics", f"internal topic {listed(details)}", tuple(wrong))
+        yield TopologyStatus("incorrectly-partitioned-topics", f"internal topic {join_names(details)}", tuple(wrong))
         return
     for part in parts:
         sources = {topic: counts[topic] for topic in _inputs(part) if counts.get(topic)}
         if len(set(sources.values())) > 1:
-            detail = listed(f"{topic} has {count}" for topic, count in sources.items())
+            detail = join_names(f"{topic} has {count}" for topic, count in sources.items())
             detail = f"topics that may be joined differ in their number of partitions: {detail}"
             yield TopologyStatus("incorrectly-partitioned-topics", detail, tuple(sources))
     if absent := sorted({topic for part in parts for topic in _internal(part) if counts.get(topic) == 0}):
@@ -148,7 +148,7 @@ def _topic_statuses(group: Group, counts: Mapping[str, int]) -> Iterator[Topolog
 
 def _missing(group: Group, code: StatusCode, role: str, topics: list[str]) -> TopologyStatus:
     advice = f"{_REMEDIES[code]}; {topology_change_advice(group.name)}"
-    return TopologyStatus(code, f"missing {role} topics: {listed(topics)}", tuple(topics), advice)
+    return TopologyStatus(code, f"missing {role} topics: {join_names(topics)}", tuple(topics), advice)
 
 
 def _mismatches(part: Any, counts: Mapping[str, int]) -> Iterator[tuple[str, int]]:

@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.groups.topic_readers import FoundReaders, TopicReader, topic_readers
 from logctl.admin.groups.unread_count import Spans, count_unread
-from logctl.admin.listings.wording import counted, listed, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.common.errors import AccessDenied, LogctlError
 
@@ -76,7 +76,7 @@ class GroupPositions:
         """Why groups may be missing; empty if none is."""
         failures = self._found.failures
         silent = [name for name, error in failures.items() if not isinstance(error, AccessDenied)]
-        reasons = [f"no answer for {listed(silent)}"] if silent else []
+        reasons = [f"no answer for {join_names(silent)}"] if silent else []
         return "; ".join(reasons + ["you lack permission"] * (len(silent) < len(failures)))
 
     def unread(self, spans: Spans) -> Unread:

@@ -7,7 +7,7 @@ from enum import Enum
 from functools import partial
 from typing import Final, NamedTuple
 
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.nodes.cluster_view import LONG_TRANSACTION_MS, RIGHTS
 from logctl.admin.topics.disk_room import FULL_SHARE
 from logctl.client.connection.link import NotOffered
@@ -98,4 +98,4 @@ def verdict(findings: Iterable[HealthFinding]) -> str:
 
 
 def first_ten(names: Sequence[object]) -> str:
-    return listed(names, 10)
+    return join_names(names, 10)

@@ -14,7 +14,7 @@ from logctl.admin.health.findings import (
     finding_of,
     first_ten,
 )
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
 
@@ -44,7 +44,7 @@ def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
         else:
             others.setdefault((stray.broker, _SET_ASIDE if stray.offset < 0 else _UNCONFIRMED), []).append(stray.path)
     for (broker, content), paths in others.items():
-        sentence = f"{counted(len(paths), 'stray folder')} with {content}: {listed(paths, 3)}"
+        sentence = f"{counted(len(paths), 'stray folder')} with {content}: {join_names(paths, 3)}"
         if content == _ORPHANED:
             again = "if the survivor was the wrong node, recover the quorum again (docs/guides/quorum-recovery.md)"
             yield finding_of(FindingSeverity.WARNING, f"broker {broker}", sentence, f"{again}; otherwise {hint}")

@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from, state_file_owners
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.journal.journal import Journal
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import plugins
 from logctl.common.errors import Declined, UsageError
 
@@ -97,9 +97,9 @@ class JournalledPlan:
             return self.title
         steps = [step for step in steps if not step["action"].startswith("throttles.")] or steps
         sentences = [step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive")]
-        if len(work := listed(sentences)) > _STEPS_WIDTH:
+        if len(work := join_names(sentences)) > _STEPS_WIDTH:
             first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
-            work = listed([first, *sentences[1:]], 1)
+            work = join_names([first, *sentences[1:]], 1)
         owners = state_file_owners(self.title)
         return f"{work} (state files of {owners[0] if len(owners) == 1 else f'{len(owners)} owners'})"
 

@@ -134,7 +134,7 @@ LISTED = Listing(
 )
 
 
-def listed(record: JournalledPlan) -> ListedPlan:
+def plan_row(record: JournalledPlan) -> ListedPlan:
     return {
         "name": record.plan_id,
         "at": record.at,
@@ -159,7 +159,7 @@ def listed(record: JournalledPlan) -> ListedPlan:
 def shown(record: JournalledPlan) -> ShownPlan:
     plan = record.plan()
     return {
-        **listed(record),
+        **plan_row(record),
         "pid": record.pid,
         "error": record.error,
         "changed_at": record.changed_at,

@@ -20,7 +20,7 @@ from logctl.admin.journal.playbook_entries import published_key, published_run_e
 from logctl.admin.journal.shapes import Malformed
 from logctl.admin.journal.shared_actions import SHARED_ARGUMENTS
 from logctl.admin.journal.tables import MAX_PARTS, PART_BYTES
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.security.secrets import HIDDEN, looks_secret
 
 _MAX_BYTES: Final = MAX_PARTS * PART_BYTES
@@ -63,7 +63,7 @@ def _without_secrets(fields: dict[str, Any]) -> dict[str, Any]:
     if plan := fields.get("plan"):
         for step in plan["steps"]:
             for part in filter(_has_private_values, filter(None, (step, step["undo"]))):
-                names = listed(f"{resource['kind']} {resource['name']}" for resource in step["about"])
+                names = join_names(f"{resource['kind']} {resource['name']}" for resource in step["about"])
                 part["sentence"] = f"{action_facts(part['action']).text} ({names or _WITHHELD})"
                 plan["warnings"] = plan["warnings"] and [_WITHHELD]  # any warning marks an undo as partial
     for holder in (fields, *fields.get("outcomes", ())):

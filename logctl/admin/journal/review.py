@@ -22,7 +22,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, m
 from logctl.admin.changes.state_check import flat
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shared_actions import can_take_over
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import declarations
 from logctl.common.errors import Declined, OperationFailed
 
@@ -58,7 +58,7 @@ class OnlyListed(OperationFailed):
     """A plan can be resumed or undone only where it began."""
 
     def __init__(self, record: JournalledPlan, actions: Iterable[str]) -> None:
-        local = listed(dict.fromkeys(action for action in actions if action not in step_reviews()))
+        local = join_names(dict.fromkeys(action for action in actions if action not in step_reviews()))
         reason = f"its steps ({local}) cannot be taken over" if local else "the shared journal does not have its steps"
         super().__init__(
             f"plan {record.plan_id} was made on another machine, and {reason}",
@@ -126,7 +126,7 @@ def reviewed(record: JournalledPlan, due: Plan, snapshot: Snapshot) -> tuple[Pla
             snapshot = leaves(snapshot, step.arguments)
     parts = [part for part in planned if part.steps]
     _refuse_overwrites(record, parts)
-    titles = listed(dict.fromkeys(part.title for part in parts if part.title))
+    titles = join_names(dict.fromkeys(part.title for part in parts if part.title))
     title = titles or ("change replication throttles" if parts else "change nothing")
     plan = merge_plans(title, parts, snapshot.cluster_id)._replace(notes=())
     return plan, [index for index, part in enumerate(planned) for _ in part.steps]

@@ -18,7 +18,7 @@ from logctl.admin.lag.sampling import BRIEF_S, sample_for, sample_until_judged
 from logctl.admin.lag.slow_brokers import BrokerWait
 from logctl.admin.lag.trend import TREND_S
 from logctl.admin.listings.listing import View
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
@@ -99,7 +99,7 @@ def _lag_view(
         lags.failures.update(errors)
         if not session.watched and (names := [group["name"] for group in uncertain if group["name"] not in errors]):
             count = counted(len(names), "group")
-            session.front_end.warn(f"the filter leaves out {count} whose lag is partly unknown: {listed(names)}")
+            session.front_end.warn(f"the filter leaves out {count} whose lag is partly unknown: {join_names(names)}")
     view = LAG.view(items, lags.failures, cluster_id=lags.cluster_id)._replace(outcome="failed" if has_failed else "ok")
     return view._replace(columns=SUMMARY, nested=None) if summary else view
 

@@ -15,7 +15,7 @@ from logctl.admin.lag.alerts import Alerts, FailOn
 from logctl.admin.lag.listing import group_item
 from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.lag.verdict import MAX_POLL_S, LagVerdict
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 
 BRIEF_S: Final = 12.0
 """Long enough for two commits at the default interval."""
@@ -56,7 +56,7 @@ def sample_until_judged(
     with session.front_end.progress() as show:
         while pending and (waited_s := time.monotonic() - began_s) < at_most_s:
             groups = sorted({position[0] for position in pending})
-            show(f"waiting for a verdict on {counted(len(groups), 'group')}: {listed(groups)}")
+            show(f"waiting for a verdict on {counted(len(groups), 'group')}: {join_names(groups)}")
             time.sleep(min(_MAX_PAUSE_S, max(_MIN_INTERVAL_S, waited_s / 10)))
             lags = monitor.look(session.cluster, session.renewed().deadline, times)
             pending.intersection_update(_undecided(monitor, lags, limits, time.monotonic() - began_s))

@@ -11,7 +11,7 @@ def counted(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
-def listed(names: Iterable[object], shown: int = 3) -> str:
+def join_names(names: Iterable[object], shown: int = 3) -> str:
     """'a, b, c and 4 more'."""
     texts = [str(name) for name in names]
     more = f" and {len(texts) - shown:,} more" if len(texts) > shown else ""
@@ -20,7 +20,7 @@ def listed(names: Iterable[object], shown: int = 3) -> str:
 
 def with_noun(noun: str, names: Collection[object], shown: int = 3) -> str:
     """'topic a', 'topics a, b, c and 4 more'."""
-    return f"{noun}{'' if len(names) == 1 else 's'} {listed(names, shown)}"
+    return f"{noun}{'' if len(names) == 1 else 's'} {join_names(names, shown)}"
 
 
 def with_letters(name: str) -> str:

@@ -16,7 +16,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
-from logctl.admin.moves.held import HeldPartition, every_partition, listed
+from logctl.admin.moves.held import HeldPartition, every_partition, first_names
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,
@@ -76,7 +76,7 @@ class CancelMoves(NamedTuple):
             place_text((topic, number)) for topic, numbers in (self.places or {}).items() for number in numbers or ()
         ]
         resting = [name for name in named if name not in moving]
-        return plan._replace(notes=(f"no reassignment to cancel for: {listed(resting)}",) if resting else ())
+        return plan._replace(notes=(f"no reassignment to cancel for: {first_names(resting)}",) if resting else ())
 
     def _restoration(self, snapshot: Snapshot, chosen: list[HeldPartition]) -> Plan:
         left_over = [one for one in claims_in(snapshot) if one.is_left_over]
@@ -97,9 +97,9 @@ def _order_warnings(chosen: list[HeldPartition]) -> tuple[str, ...]:
         return ()
     return (
         "after a cancellation, the replicas that were to be removed come last in the replica list, which can change "
-        f"the preferred leader of {listed(place_text(one.place) for one in reordered)}; `logctl reassign rollback` "
-        "reverts the whole reassignment and restores the replica order, and `logctl reassign execute --leaders` "
-        "balances the leaders",
+        f"the preferred leader of {first_names(place_text(one.place) for one in reordered)}; `logctl reassign "
+        f"rollback` reverts the whole reassignment and restores the replica order, and `logctl reassign execute "
+        f"--leaders` balances the leaders",
     )
 
 
@@ -127,7 +127,7 @@ def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 @action("move.cancel", always(Risk.DISRUPTIVE), apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
 def cancel(session: Session, arguments: CancelArguments, dry: bool) -> Outcomes:
-    """The action of a CancelMoves's step. Kafka cannot rehearse it."""
+    """Cancel the reassignments of partitions. Kafka has no dry run for this request."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
     outcomes = ExplainedOutcomes()
     if dry:

@@ -18,7 +18,7 @@ from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr, wit
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.journalled import grid_moves
-from logctl.admin.moves.outlook import fullest_disk, of_disks, of_placement
+from logctl.admin.moves.outlook import disk_consequences, fullest_disk, placement_consequences
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, WaveThrottle
 from logctl.admin.moves.reassignments import MOVES, held, targets_in
 from logctl.admin.partitions.partitions import parse_place
@@ -30,7 +30,7 @@ _FEW_PARTITIONS: Final = 20
 _FIGURES: Final = (("replicas", count_text), ("leaders", count_text), ("bytes", size_text))
 
 
-def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
+def moved_replica_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the consequences of the steps that move replicas between brokers."""
     planned = grid_moves(plan)
     if all({*move.before} == {*move.after} for move in planned):
@@ -54,7 +54,7 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
         )
     steps = [step.arguments for step in plan.steps if step.action == "replicas.move"]
     stated = {topic for arguments in steps for topic in arguments.get("factor_topics", ())}
-    yield from of_placement([*moves.values()], with_min_isr(snapshot, plan), stated)
+    yield from placement_consequences([*moves.values()], with_min_isr(snapshot, plan), stated)
     yield from blocked_writes([*moves.values()], facts.min_isr)
     waves = [[moves[place] for place in targets_in(arguments) if place in moves] for arguments in steps]
     unsized = {place for place in moves.keys() & present.keys() if place not in facts.sizes}
@@ -64,7 +64,7 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield note("throttle-replaced", f"{message} of {rate_text(throttle['bytes_per_s'])}", bytes_per_second=rate)
         throttle = {"bytes_per_s": rate}
     yield _copies(waves, throttle, unsized)
-    yield from of_disks([*moves.values()], facts)
+    yield from disk_consequences([*moves.values()], facts)
 
 
 def _operator_rate(plan: Plan, throttle: Mapping[str, Any], session: Session) -> int | None:
@@ -79,7 +79,7 @@ def _operator_rate(plan: Plan, throttle: Mapping[str, Any], session: Session) ->
 
 
 @notes_only
-def of_broker_loads(plan: Plan, session: Session) -> Iterator[Consequence]:
+def broker_load_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the load of each broker before and after the moves, and the source of the rates."""
     after = {move.place: move.after for move in grid_moves(plan)}
     if not after:
@@ -149,7 +149,7 @@ def _broker_loads(brokers: Iterable[Mapping[str, Any]], *, has_sizes: bool) -> I
 
 
 @notes_only
-def of_cancelled_moves(plan: Plan, session: Session) -> Iterator[Consequence]:
+def cancelled_move_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the new replicas that a cancellation deletes."""
     cancelled = (before for resource, before, after in plan.changes if resource.kind == "move" and not after)
     added = Counter(broker for move in cancelled if move for broker in move["adding"])
@@ -160,7 +160,7 @@ def of_cancelled_moves(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield note("copies-discarded", message, replicas=added.total(), brokers=brokers)
 
 
-def of_log_dir_moves(plan: Plan, session: Session) -> Iterator[Consequence]:
+def log_dir_move_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the bytes and the time of moves between the log directories of a broker, and the fullest directory."""
     changes = [change for change in plan.changes if change.resource.kind == "replica-dir"]
     facts = facts_of(observe(session, SnapshotRequest(resources=(DISKS,))))

@@ -13,7 +13,7 @@ from logctl.admin.listings.units import rate_text, size_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave, ingress_bytes_per_s, stages
 from logctl.admin.moves.facts import RESERVE_PERCENT, MoveFacts, facts_of, room_bytes
-from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_stopped
+from logctl.admin.moves.held import HeldPartition, every_partition, first_names, refuse_leaderless, refuse_stopped
 from logctl.admin.moves.leftovers import claims_in, running_elsewhere
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.partitions.partitions import place_text
@@ -78,7 +78,7 @@ def move_of(held: HeldPartition, replicas: tuple[int, ...], facts: MoveFacts) ->
 
 
 def _other_runs(snapshot: Snapshot, own: Collection[TopicPartition]) -> Iterator[ClosedGate]:
-    if names := listed(sorted({*(snapshot.states.get(MOVES) or {})}.difference(map(place_text, own)))):
+    if names := first_names(sorted({*(snapshot.states.get(MOVES) or {})}.difference(map(place_text, own)))):
         yield ClosedGate("moving", f"another reassignment is running for {names}")
     elif elsewhere := running_elsewhere(claims_in(snapshot)):
         yield ClosedGate("moving", elsewhere[0])
@@ -91,10 +91,12 @@ def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Coll
     after = {move.place: move.after for move in moves}
     kept = [(one, after.get(one.place, one.target)) for one in partitions]
     if down := sorted({broker for replicas in after.values() for broker in replicas if broker not in running}):
-        yield ClosedGate("broker-down", f"brokers in the target replica assignment are down: {listed(map(str, down))}")
+        yield ClosedGate(
+            "broker-down", f"brokers in the target replica assignment are down: {first_names(map(str, down))}"
+        )
     unmoved = [one for one in partitions if one.place not in after and {*one.target}.difference(running)]
     if others := sorted({broker for one in unmoved for broker in one.target if broker not in running} - {*down}):
-        sentence = f"brokers that hold partitions outside this reassignment are down: {listed(map(str, others))}"
+        sentence = f"brokers that hold partitions outside this reassignment are down: {first_names(map(str, others))}"
         yield ClosedGate("broker-down", f"{sentence} ({_names(unmoved)})")
     behind = [one for one, replicas in kept if any(broker in running and broker in replicas for broker in one.lagging)]
     if behind:
@@ -114,7 +116,7 @@ def rack_gates(
 
     without = [str(broker) for broker, rack in sorted(racks.items()) if rack is None]
     if 0 < len(without) < len(racks):
-        rackless = f"broker{'s' * (len(without) > 1)} {listed(without)}"
+        rackless = f"broker{'s' * (len(without) > 1)} {first_names(without)}"
         yield ClosedGate("racks", f"only some brokers have a rack: broker.rack is not set on {rackless}")
     if fewer := in_fewer_racks(moves, known):
         sentence = f"the replicas of these partitions would be in fewer racks than now: {_names(fewer)}"
@@ -161,7 +163,7 @@ def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Conseque
             f"{counted(len(blocked), 'partition')} will refuse writes with acks=all until "
             f"{their} new replicas are in sync",
             f"to avoid that, first set min.insync.replicas={min(len(move.before) for move in blocked)} on "
-            f"topic{'s' * (len(topics) > 1)} {listed(topics)}",
+            f"topic{'s' * (len(topics) > 1)} {first_names(topics)}",
             topics=topics,
             partitions=len(blocked),
         )
@@ -172,7 +174,9 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
     for move in without_room:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
     if needed:
-        sizes = listed(f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items()))
+        sizes = first_names(
+            f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items())
+        )
         sentence = f"not enough disk space for {sizes}: {RESERVE_PERCENT}% of each disk must stay free"
         yield ClosedGate("disk", f"{sentence}; replicas that have just left a broker keep their space for a minute")
 
@@ -197,4 +201,4 @@ def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> I
 
 
 def _names(partitions: Wave | Sequence[HeldPartition]) -> str:
-    return listed(place_text(one.place) for one in partitions)
+    return first_names(place_text(one.place) for one in partitions)

@@ -16,7 +16,7 @@ from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import (
     HeldPartition,
     every_partition,
-    listed,
+    first_names,
     refuse_leaderless,
     refuse_missing_topics,
     refuse_unknown,
@@ -36,7 +36,8 @@ def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:
     for name, reason in reasons.items():
         topics.setdefault(reason, []).append(name)
     return tuple(
-        f"{counted(len(names), 'topic')} will no longer be spread evenly over the brokers ({listed(names)}): {reason}"
+        f"{counted(len(names), 'topic')} will no longer be spread evenly over the brokers "
+        f"({first_names(names)}): {reason}"
         for reason, names in topics.items()
     )
 
@@ -80,14 +81,14 @@ class MoveGoal(NamedTuple):
     @property
     def title(self) -> str:
         """Empty when nothing is to be achieved."""
-        topics = f"topic{'s' * (len(self.topics) > 1 or any(map(is_pattern, self.topics)))} {listed(self.topics)}"
-        brokers = f"broker{'s' * (len(self.to_brokers) > 1)} {listed(map(str, self.to_brokers))}"
+        topics = f"topic{'s' * (len(self.topics) > 1 or any(map(is_pattern, self.topics)))} {first_names(self.topics)}"
+        brokers = f"broker{'s' * (len(self.to_brokers) > 1)} {first_names(map(str, self.to_brokers))}"
         parts = [f"move {topics} to {brokers}"] if self.to_brokers else []
         parts += [f"drain broker {broker}" for broker in self.drain]
         parts += [f"replace broker {old} by {new}" for old, new in self.replace.items()]
         for count in dict.fromkeys(self.factors.values()):
             names = [name for name, factor in self.factors.items() if factor == count]
-            subject = "" if SELECTED in names else f" of topic{'s' * (len(names) > 1)} {listed(names)}"
+            subject = "" if SELECTED in names else f" of topic{'s' * (len(names) > 1)} {first_names(names)}"
             parts.append(f"change the replication factor{subject} to {count}")
         measures = f"{self.by} and {self.then_by}" if self.then_by else self.by
         wishes = {"repair racks": self.repair_racks, f"balance {measures}": self.by, "balance leaders": self.leaders}

@@ -102,7 +102,8 @@ def refuse_leaderless(held: list[HeldPartition]) -> None:
     stuck = [place_text(one.place) for one in held if one.partition.leader is None]
     if stuck:
         raise Declined(
-            f"{counted(len(stuck), 'partition')} without a leader cannot be copied to other brokers: {listed(stuck)}",
+            f"{counted(len(stuck), 'partition')} without a leader cannot be copied to other brokers: "
+            f"{first_names(stuck)}",
             "start the brokers that hold the offline partitions, or delete those partitions' topics if not needed",
         )
 
@@ -111,9 +112,9 @@ def summary(held: list[HeldPartition]) -> str:
     """'12 replicas of 2 topics: orders (8), payments (4)'."""
     by_topic = Counter(one.place[0] for one in held)
     names = [f"{name} ({count})" for name, count in sorted(by_topic.items())]
-    return f"{counted(len(held), 'replica')} of {counted(len(by_topic), 'topic')}: {listed(names)}"
+    return f"{counted(len(held), 'replica')} of {counted(len(by_topic), 'topic')}: {first_names(names)}"
 
 
-def listed(names: Iterable[str]) -> str:
+def first_names(names: Iterable[str]) -> str:
     """The first few, and how many more there are."""
-    return wording.listed(names, _NAMED_AT_MOST)
+    return wording.join_names(names, _NAMED_AT_MOST)

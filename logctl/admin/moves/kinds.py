@@ -4,7 +4,12 @@ from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.moves.cancel import cancel, observe_move
-from logctl.admin.moves.consequences import of_broker_loads, of_cancelled_moves, of_log_dir_moves, of_moved_replicas
+from logctl.admin.moves.consequences import (
+    broker_load_consequences,
+    cancelled_move_consequences,
+    log_dir_move_consequences,
+    moved_replica_consequences,
+)
 from logctl.admin.moves.drain import check_drained
 from logctl.admin.moves.journalled import grid_table
 from logctl.admin.moves.log_dir_moves import move_to_log_dirs, observe_replica_dirs
@@ -17,7 +22,7 @@ REPLICAS_KIND: Final = ResourceKind(
     "replicas",
     actions=(move_replicas,),
     observe=observe_replicas,
-    consequences=(of_moved_replicas, of_broker_loads),
+    consequences=(moved_replica_consequences, broker_load_consequences),
     check_new_plan=completed_undo,
     check_steps=check_moves,
     check_aim=check_drained,
@@ -28,9 +33,13 @@ REPLICA_DIR_KIND: Final = ResourceKind(
     "replica-dir",
     actions=(move_to_log_dirs,),
     observe=observe_replica_dirs,
-    consequences=(of_log_dir_moves,),
+    consequences=(log_dir_move_consequences,),
     shown_by="logdir describe",
 )
 MOVE_KIND: Final = ResourceKind(
-    "move", actions=(cancel,), observe=observe_move, consequences=(of_cancelled_moves,), check_steps=check_cancellations
+    "move",
+    actions=(cancel,),
+    observe=observe_move,
+    consequences=(cancelled_move_consequences,),
+    check_steps=check_cancellations,
 )

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
-from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
+from logctl.admin.moves.held import chosen_partitions, first_names, refuse_unknown
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.moves.schedule import schedule
@@ -36,7 +36,7 @@ class TransferLeader(NamedTuple):
             place_text(one.place) for one in chosen if self.broker not in {*one.partition.isr} & {*one.target}
         ]:
             hint = "run `logctl reassign move` to place a replica on the broker"
-            partitions = f"partition{'s' * (len(unfit) > 1)} {listed(unfit)}"
+            partitions = f"partition{'s' * (len(unfit) > 1)} {first_names(unfit)}"
             raise Declined(f"broker {self.broker} has no in-sync replica of {partitions}", hint)
         targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]
         plan = reordered_and_elected(f"transfer partition leadership to broker {self.broker}", targets, snapshot)

@@ -17,7 +17,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.cluster_plans import LEASE_ADVICE, cluster_plans
 from logctl.admin.journal.history import DONE, FAILED, JournalledPlan
 from logctl.admin.listings.units import rate_text
-from logctl.admin.moves.held import listed
+from logctl.admin.moves.held import first_names
 from logctl.admin.moves.overlap import broker_rates
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import MOVES
@@ -139,7 +139,7 @@ def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[str, ...]:
     if not brokers:
         return ()
     return (
-        f"the replication throttle on broker{'s' * (len(brokers) > 1)} {listed(brokers)} stays at "
+        f"the replication throttle on broker{'s' * (len(brokers) > 1)} {first_names(brokers)} stays at "
         f"{rate_text(min(brokers.values()))}: it was set by hand, by another tool, or by logctl from another user or "
         "machine; `logctl reassign throttle clear --all` removes it",
     )

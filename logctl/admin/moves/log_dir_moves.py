@@ -23,7 +23,7 @@ from logctl.admin.moves.balance.planner import balance
 from logctl.admin.moves.estimate import CopyHistory
 from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
 from logctl.admin.moves.gates import ClosedGate, pass_gates
-from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
+from logctl.admin.moves.held import chosen_partitions, first_names, refuse_unknown
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.owned_throttles import claim_of, throttled
@@ -139,14 +139,14 @@ def log_dir_plan(broker: int, wanted: Paths, now: Paths) -> Plan:
         Change(_resource(place, broker), {"path": now[place]} if place in now else {}, {"path": path})
         for place, path in wanted.items()
     )
-    what = f"move {listed(map(place_text, wanted))} on broker {broker}"
+    what = f"move {first_names(map(place_text, wanted))} on broker {broker}"
     back: LogDirArguments = {
         "broker": broker,
         "replicas": [[*place, now.get(place, path)] for place, path in wanted.items()],
     }
     step = Step(
         move_to_log_dirs.name,
-        f"{what} to {listed(sorted(set(wanted.values())))}",
+        f"{what} to {first_names(sorted(set(wanted.values())))}",
         LogDirArguments(broker=broker, replicas=[[*place, path] for place, path in wanted.items()]),
         about=tuple(change.resource for change in changes),
         undo=Undo(move_to_log_dirs.name, f"{what} back", back),
@@ -202,7 +202,7 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     words="move replicas between log directories",
 )
 def move_to_log_dirs(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | RunningAction:
-    """Kafka cannot rehearse it."""
+    """Move replicas between a broker's log directories. Kafka has no dry run for this request."""
     need(session.cluster, "AlterReplicaLogDirs", session.deadline)
     wanted = {(str(topic), int(number)): str(path) for topic, number, path in arguments["replicas"]}
     return {} if dry else _moving(session.cluster, int(arguments["broker"]), wanted, session.deadline)

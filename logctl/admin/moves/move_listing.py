@@ -47,7 +47,7 @@ _REPLICAS = plain("REPLICAS-BEFORE", "replicas_before", wide=True), plain("REPLI
 LISTED = Listing("moves", ListedMove, (*MOVE_COLUMNS, *_REPLICAS), also=OfCluster)
 
 
-def listed(one: RunningMove) -> ListedMove:
+def move_row(one: RunningMove) -> ListedMove:
     topic, number = one.rest.place
     return {
         "name": f"{topic}:{number}",

@@ -9,7 +9,7 @@ from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.listings.wording import counted
 from logctl.admin.moves.continuation import ContinuableMoves
-from logctl.admin.moves.held import chosen_partitions, listed
+from logctl.admin.moves.held import chosen_partitions, first_names
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.schedule import resources_for, schedule
@@ -47,10 +47,10 @@ class MovePartitions(NamedTuple):
         targets = self.listed or [TargetReplicas(one.place, _turned(self.brokers, at)) for at, one in enumerate(chosen)]
         title = f"move {counted(len(targets), 'partition')}"
         if not self.listed:
-            brokers = f"broker{'s' * (len(self.brokers) > 1)} {listed(map(str, self.brokers))}"
-            title += f" of {listed(self.places)} to {brokers}"
+            brokers = f"broker{'s' * (len(self.brokers) > 1)} {first_names(map(str, self.brokers))}"
+            title += f" of {first_names(self.places)} to {brokers}"
         plan = schedule(targets, snapshot, self.pace).plan(title)
-        note = f"{listed(place_text(one.place) for one in chosen)}: the replicas are already on the target brokers"
+        note = f"{first_names(place_text(one.place) for one in chosen)}: the replicas are already on the target brokers"
         return plan if plan.steps else plan._replace(notes=(note,))
 
 

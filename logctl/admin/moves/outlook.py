@@ -12,7 +12,7 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave
 from logctl.admin.moves.facts import MoveFacts, facts_of, racks_of, volumes_of
 from logctl.admin.moves.gates import in_fewer_racks, rack_count
-from logctl.admin.moves.held import listed
+from logctl.admin.moves.held import first_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.admin.topics.disk_room import FULL_SHARE
 from logctl.admin.topics.min_isr import UNREADABLE, tolerance_text
@@ -22,7 +22,7 @@ from logctl.client.positions import by_topic
 _NAMED_IN_COMMAND: Final = 5
 
 
-def of_placement(moves: Wave, snapshot: Snapshot, stated: Collection[str]) -> Iterator[Consequence]:
+def placement_consequences(moves: Wave, snapshot: Snapshot, stated: Collection[str]) -> Iterator[Consequence]:
     """Yield the changes of replication factors and of racks. `stated`: the topics whose new factor was asked for."""
     min_isr = facts_of(snapshot).min_isr
     alike: dict[tuple[int, int, int, bool], list[ReplicaMove]] = {}
@@ -46,7 +46,7 @@ def _factor(moves: Wave, snapshot: Snapshot, minimum: int | None, *, is_unasked:
         for topic, moved in numbers.items()
     )
     names = [*numbers] if is_whole else [place_text(move.place) for move in moves]
-    subject = f"{'topic' if is_whole else 'partition'}{'s' * (len(names) > 1)} {listed(names)}"
+    subject = f"{'topic' if is_whole else 'partition'}{'s' * (len(names) > 1)} {first_names(names)}"
     if minimum is None:
         effect = "min.insync.replicas is unknown"
     elif new < minimum:
@@ -84,7 +84,7 @@ def _keeping_command(moves: Wave, snapshot: Snapshot, names: Sequence[str], *, i
 def _racks(moves: Wave, racks: Mapping[int, str | None]) -> Iterator[Consequence]:
     if fewer := in_fewer_racks(moves, racks):
         names = [place_text(move.place) for move in fewer]
-        message = f"the replicas of these partitions would be in fewer racks than now: {listed(names)}"
+        message = f"the replicas of these partitions would be in fewer racks than now: {first_names(names)}"
         yield warning("racks-lost", message, "choose brokers in more racks", partitions=names)
     elif moves and all(racks.get(broker) is not None for move in moves for broker in move.after):
         least = min(rack_count(move.after, racks) for move in moves)
@@ -92,7 +92,7 @@ def _racks(moves: Wave, racks: Mapping[int, str | None]) -> Iterator[Consequence
         yield note("racks", message, racks=least)
 
 
-def of_disks(moves: Wave, facts: MoveFacts) -> Iterator[Consequence]:
+def disk_consequences(moves: Wave, facts: MoveFacts) -> Iterator[Consequence]:
     """Yield the fullest disk among the brokers that get more data. The volumes of a broker count together."""
     growth: Counter[int] = Counter()
     for move in moves:

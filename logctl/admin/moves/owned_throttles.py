@@ -31,7 +31,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.balance.waves import Wave
 from logctl.admin.moves.facts import reported_log_dirs
-from logctl.admin.moves.held import listed
+from logctl.admin.moves.held import first_names
 from logctl.admin.moves.overlap import rates_in_use
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
 from logctl.client.admin.configs import Entity
@@ -150,7 +150,7 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: b
     """The plan between setting the throttles and putting them back. `replaces`: another plan's rates are in force.
     `is_implied`: the command did not ask for a throttle."""
     rate = f"{rate_text(claim.bytes_per_s)}{' at first' if claim.adapts else ''}"
-    sentence = f"throttle replica moves to {rate} on brokers {listed(claim.rates)}"
+    sentence = f"throttle replica moves to {rate} on brokers {first_names(claim.rates)}"
     arguments = ClaimArguments(claim=claim._asdict())
     if is_implied:
         arguments[IMPLIED] = True
@@ -240,7 +240,7 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
         )
     whole, claim = claim, claim.without(rates_in_use(cluster, deadline))
     if kept := sorted(whole.rates.keys() - claim.rates.keys(), key=int):
-        brokers = f"broker{'s' * (len(kept) > 1)} {listed(kept)}"
+        brokers = f"broker{'s' * (len(kept) > 1)} {first_names(kept)}"
         cluster.warn_operator(f"the throttle on {brokers} stays for another reassignment, which is still under way")
     backoff = Backoff()
     # Everything is written, also what seems right: a broker may not show the last change yet.
@@ -254,7 +254,9 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
             )
     if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
         hint = "run `logctl reassign throttle clear` once the brokers are running again"
-        raise OperationFailed(f"cannot remove the replication throttle of brokers that are down: {listed(down)}", hint)
+        raise OperationFailed(
+            f"cannot remove the replication throttle of brokers that are down: {first_names(down)}", hint
+        )
 
 
 class WaveThrottle:

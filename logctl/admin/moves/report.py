@@ -22,9 +22,9 @@ from logctl.admin.moves.broker_loads import brokers_before_after, hidden_notes
 from logctl.admin.moves.facts import DISKS, facts_of, racks_of
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
-from logctl.admin.moves.held import every_partition, listed
+from logctl.admin.moves.held import every_partition, first_names
 from logctl.admin.moves.journalled import targets_of_plan
-from logctl.admin.moves.outlook import of_disks, of_placement
+from logctl.admin.moves.outlook import disk_consequences, placement_consequences
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedTopicShare, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
@@ -40,8 +40,8 @@ def report_of(
     takes_s = sum(duration_s(wave, rate) for wave in schedule.waves) if rate else None
     before, after = _spreads(schedule, planned, goal)
     consequences = (
-        *of_placement(moves, schedule.snapshot, goal.factors_of(schedule.snapshot)),
-        *of_disks(moves, schedule.facts),
+        *placement_consequences(moves, schedule.snapshot, goal.factors_of(schedule.snapshot)),
+        *disk_consequences(moves, schedule.facts),
     )
     return {
         "name": title,
@@ -132,7 +132,7 @@ def _evened_topics(before: _GapsByTopic, after: _GapsByTopic) -> list[str]:
     if not names:
         return []
     return [
-        f"--balance evens the replicas of {counted(len(names), 'topic')} ({listed(names)}), "
+        f"--balance evens the replicas of {counted(len(names), 'topic')} ({first_names(names)}), "
         "also where brokers already have their shares; --pin TOPIC leaves a topic in place"
     ]
 
@@ -178,7 +178,9 @@ def assessed_risks(schedule: MoveSchedule) -> list[str]:
     risks = [consequence.sentence for consequence in blocked_writes(schedule.moves, schedule.facts.min_isr)]
     copying = {move.place: move for move in schedule.moves if move.adding}
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
-        risks.append(f"the reassignment plan counts partitions without a reported size as empty: {listed(unsized)}")
+        risks.append(
+            f"the reassignment plan counts partitions without a reported size as empty: {first_names(unsized)}"
+        )
     if schedule.limits.bytes_per_s is None and (copied := sum(move.copied_bytes for move in copying.values())):
         risks.append(f"{size_text(copied)} of replicas will be copied without a replication throttle")
     return risks
@@ -192,5 +194,5 @@ def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str
         place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
     ]
     if alone:
-        risks.append(f"partitions with only one in-sync replica to copy from: {listed(alone)}")
+        risks.append(f"partitions with only one in-sync replica to copy from: {first_names(alone)}")
     return risks

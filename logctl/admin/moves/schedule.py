@@ -15,7 +15,7 @@ from logctl.admin.moves.auto_throttle import lowest_rate
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.gates import ClosedGate
-from logctl.admin.moves.held import HeldPartition, every_partition, listed
+from logctl.admin.moves.held import HeldPartition, every_partition, first_names
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,
@@ -65,11 +65,11 @@ def with_wave_arguments(steps: Iterable[Step], **added: object) -> tuple[Step, .
 
 
 def wave_sentence(wave: Wave) -> str:
-    names = listed(place_text(move.place) for move in wave)
+    names = first_names(place_text(move.place) for move in wave)
     if len(wave) > 4 or (len(wave) > 1 and len(names) > _NAMES_CELLS_MAX):
-        names = f"{counted(len(wave), 'partition')} of {listed(by_topic(move.place for move in wave))}"
+        names = f"{counted(len(wave), 'partition')} of {first_names(by_topic(move.place for move in wave))}"
     brokers = sorted({broker for move in wave for broker in move.after})
-    return f"move {names} to broker{'s' * (len(brokers) > 1)} {listed(map(str, brokers))}"
+    return f"move {names} to broker{'s' * (len(brokers) > 1)} {first_names(map(str, brokers))}"
 
 
 class MoveSchedule(NamedTuple):
@@ -141,7 +141,7 @@ class MoveSchedule(NamedTuple):
             back: MoveArguments = {**arguments_of(TargetReplicas(move.place, move.before) for move in wave), **options}
             if copied[number] < copied[-1]:
                 forth["later"] = [copied[-1] - copied[number], busiest[-1] - busiest[number]]
-            names = listed(place_text(move.place) for move in wave)
+            names = first_names(place_text(move.place) for move in wave)
             undo = Undo(move_replicas.name, f"move {names} back", back)
             about = tuple(held(move.place) for move in wave)
             yield Step(move_replicas.name, wave_sentence(wave), forth, about=about, undo=undo)
@@ -192,8 +192,8 @@ def _beside_other_moves(
     rate = "an automatic rate" if limits.adapts else rate_text(limits.bytes_per_s or 0)
     warning = (
         f"another reassignment is throttled to {rate_text(min(in_force.values()))} on "
-        f"broker{'s' * (len(in_force) > 1)} {listed(in_force)}, and a broker has one rate: both share {rate} until the "
-        "last one ends and removes the throttle; `logctl reassign throttle set` changes the rate"
+        f"broker{'s' * (len(in_force) > 1)} {first_names(in_force)}, and a broker has one rate: both share "
+        f"{rate} until the last one ends and removes the throttle; `logctl reassign throttle set` changes the rate"
     )
     return shared, limits, (warning,)
 

@@ -83,7 +83,7 @@ class ReassignmentStatus:
             "stuck": seen.stuck or None,
             "throttled_topics": throttled,
             "interrupted_plan": self._interrupted_plan(cluster, deadline) if has_work else None,
-            "moves": [move_listing.listed(one) for one in seen.moves],
+            "moves": [move_listing.move_row(one) for one in seen.moves],
         }
 
     def _is_moving(self, seen: RunningMoves) -> bool:

@@ -8,7 +8,7 @@ from typing import Any
 
 from logctl.admin.changes.events import Progressed
 from logctl.admin.changes.outcomes import progress_text
-from logctl.admin.moves.held import listed
+from logctl.admin.moves.held import first_names
 
 
 def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
@@ -29,9 +29,9 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
         plan = re.fullmatch(r"plan (\w+)", item["name"])
         command = f"run `logctl audit resume {plan[1]}`" if plan else "repeat `logctl reassign execute`"
         resume = f"{command} if the reassignment was interrupted"
-        yield f"partition moves not started: {listed(item['waiting'])}; {resume}"
+        yield f"partition moves not started: {first_names(item['waiting'])}; {resume}"
     if item["differing"]:
-        differing = listed(item["differing"])
+        differing = first_names(item["differing"])
         yield f"partitions that no longer exist, or whose replicas differ from the reassignment plan: {differing}"
     if item["throttled_topics"]:
-        yield f"topics still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
+        yield f"topics still throttled: {first_names(item['throttled_topics'])}; see `logctl reassign throttle show`"

@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.balance.waves import Wave
-from logctl.admin.moves.held import listed
+from logctl.admin.moves.held import first_names
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
@@ -44,7 +44,7 @@ def denied_throttle_warnings(moves: Wave, snapshot: Snapshot) -> tuple[str, ...]
     topics = sorted({move.place[0] for move in moves}.intersection(denied.get("topics", ())))
     if not any(move.adding for move in moves) or not (denied.get("brokers") or topics):
         return ()
-    subject = f"topic{'s' * (len(topics) > 1)} {listed(topics)}" if topics else "brokers"
+    subject = f"topic{'s' * (len(topics) > 1)} {first_names(topics)}" if topics else "brokers"
     return (
         f"replicas are copied without a throttle, because this user may not change the settings of {subject}; a "
         "throttle needs AlterConfigs and DescribeConfigs on the cluster and on the topics",

@@ -31,7 +31,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.listings.units import rate_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.moves.estimate import STUCK_AFTER_S
@@ -68,7 +68,7 @@ def _move_effects(arguments: MoveArguments, context: StepContext) -> Iterator[Ef
 
 @action("replicas.move", _move_effects, apis=("AlterPartitionReassignments", "ListPartitionReassignments"))
 def move_replicas(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
-    """Kafka cannot rehearse it."""
+    """Move one wave of replicas. Kafka has no dry run for this request."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
     run = _WaveRun(session, arguments)
     return {} if dry else run.events()
@@ -209,7 +209,7 @@ class _WaveRun:
             effect = f"setting the throttle again failed ({error.message})"
         if effect not in self._reported:
             self._reported.add(effect)
-            message = f"another client removed the replication throttle of {listed(lost)}; {effect}"
+            message = f"another client removed the replication throttle of {join_names(lost)}; {effect}"
             advice = "during a move, pause tools that revert settings, such as Strimzi's operators"
             yield Remains(warning("throttle-lost", message, advice, resources=[*map(str, lost)]))
 
@@ -277,7 +277,7 @@ class _WaveRun:
                 break
             backoff.pause(patience)
         if names := [*map(place_text, places)]:
-            message = f"the preferred leader does not lead yet in {listed(names)}"
+            message = f"the preferred leader does not lead yet in {join_names(names)}"
             advice = "when the replicas are in sync, run `logctl partition elect --preferred --all`"
             yield Remains(warning("leaders-not-elected", message, advice, partitions=names))
 

@@ -111,7 +111,7 @@ def issued_in(folder: Path) -> list[WantedCertificate]:
     return issued
 
 
-def listed(paths: Sequence[Path]) -> list[ListedCertificate]:
+def certificate_rows(paths: Sequence[Path]) -> list[ListedCertificate]:
     """Return the certificates in these files, and in the .pem files of these folders; soonest end first. Raises
     UsageError."""
     from logctl.security.authority import found_in

@@ -13,7 +13,7 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, notes_
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe, topics_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.voters import QUORUM, tolerance
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.client.admin.configs import Entity, describe_each
@@ -24,7 +24,7 @@ _DEFAULT_FACTOR: Final = "default.replication.factor"
 
 
 @notes_only
-def of_restarts(plan: Plan, session: Session) -> Iterator[Consequence]:
+def restart_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield, for each running broker that restarts, the partitions that get another leader, and those whose writes
     stop if a second broker fails meanwhile."""
     nodes = [int(step.arguments["node_id"]) for step in plan.steps if step.action in _RESTARTS]
@@ -48,7 +48,7 @@ def of_restarts(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield Consequence("node-restarts", Severity.NOTE, "; ".join(parts), fields, label=f"Node {node}")
 
 
-def of_departures(plan: Plan, session: Session) -> Iterator[Consequence]:
+def departure_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the brokers that stay, and whether they are enough for new topics."""
     leaving = {int(step.arguments["node_id"]) for step in plan.steps if step.action in _DEPARTURES}
     staying = sorted(session.cluster.refresh(session.deadline, ()).brokers.keys() - leaving) if leaving else []
@@ -57,7 +57,7 @@ def of_departures(plan: Plan, session: Session) -> Iterator[Consequence]:
     broker = Entity("broker", str(staying[0]))
     configs = describe_each(session.cluster, [broker], session.deadline, [_DEFAULT_FACTOR]).answers.get(broker, ())
     factor = next((int(config.value) for config in configs if config.value and config.value.isdecimal()), None)
-    message = f"the cluster is left with {counted(len(staying), 'running broker')} ({listed(staying, 10)})"
+    message = f"the cluster is left with {counted(len(staying), 'running broker')} ({join_names(staying, 10)})"
     if factor is not None and factor > len(staying):
         message += f": with {_DEFAULT_FACTOR}={factor}, a new topic is refused unless it asks for fewer replicas"
         yield warning("brokers-left", message, f"lower {_DEFAULT_FACTOR}, or add a broker", brokers=staying)
@@ -65,7 +65,7 @@ def of_departures(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield note("brokers-left", message, brokers=staying)
 
 
-def of_voters(plan: Plan, session: Session) -> Iterator[Consequence]:
+def voter_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the voters afterwards and how many of them may fail, and the election that the leader's removal causes."""
     steps = [step for step in plan.steps if step.action in ("voter.add", "vote.add", "voter.remove")]
     quorum = observe(session, SnapshotRequest(resources=(QUORUM,))).states.get(QUORUM) if steps else None
@@ -79,9 +79,9 @@ def of_voters(plan: Plan, session: Session) -> Iterator[Consequence]:
             alive.pop(int(step.arguments["node_id"]), None)
     voters, down = sorted(alive), sorted(node for node, is_alive in alive.items() if not is_alive)
     reserve = max(0, (len(voters) - 1) // 2 - len(down))
-    message = f"the metadata quorum then has {counted(len(voters), 'voter')} ({listed(voters, 10)})"
+    message = f"the metadata quorum then has {counted(len(voters), 'voter')} ({join_names(voters, 10)})"
     if down:
-        message += f"; with {listed(down, 10)} down or behind, {reserve or 'no'} more may fail"
+        message += f"; with {join_names(down, 10)} down or behind, {reserve or 'no'} more may fail"
     elif not tolerance(len(voters)):
         message += f", of which {reserve} may fail"
     severity = Severity.WARNING if down and not reserve else Severity.NOTE

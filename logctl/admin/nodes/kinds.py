@@ -4,7 +4,7 @@ from typing import Final
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.nodes.consequences import of_departures, of_restarts, of_voters
+from logctl.admin.nodes.consequences import departure_consequences, restart_consequences, voter_consequences
 from logctl.admin.nodes.decommission import forget_broker, observe_directories, set_aside, stop_node
 from logctl.admin.nodes.engine_switch import observe_engines, switch_engine
 from logctl.admin.nodes.nodes import observe_brokers
@@ -16,26 +16,26 @@ BROKER_KIND: Final = ResourceKind(
     "broker",
     actions=(forget_broker, action("broker.stop")(stop_node.function), action("broker.set-aside")(set_aside.function)),
     observe=observe_brokers,
-    consequences=(of_departures,),
+    consequences=(departure_consequences,),
     shown_by="node list",
 )
 VOTER_KIND: Final = ResourceKind(
     "voter",
     actions=(add_voter, remove_voter),
     observe=observe_voters,
-    consequences=(of_voters,),
+    consequences=(voter_consequences,),
     shown_by="cluster quorum",
 )
 NODE_KIND: Final = ResourceKind(
     "node",
     actions=(stop_node, set_aside, action("node.forget")(forget_broker.function)),
     observe=observe_directories,
-    consequences=(of_departures,),
+    consequences=(departure_consequences,),
     shown_by="node status",
 )
 RESTART_KIND: Final = ResourceKind(
-    "restart", actions=(restart_node,), observe=observe_restarts, consequences=(of_restarts,), name_ends_at="@"
+    "restart", actions=(restart_node,), observe=observe_restarts, consequences=(restart_consequences,), name_ends_at="@"
 )
 ENGINE_KIND: Final = ResourceKind(
-    "engine", actions=(switch_engine,), observe=observe_engines, consequences=(of_restarts,), name_ends_at="@"
+    "engine", actions=(switch_engine,), observe=observe_engines, consequences=(restart_consequences,), name_ends_at="@"
 )

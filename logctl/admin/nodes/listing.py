@@ -133,7 +133,7 @@ DESCRIBED = Listing(
 )
 
 
-def listed(node: ClusterNode) -> ListedNode:
+def node_row(node: ClusterNode) -> ListedNode:
     return {
         "name": f"node-{node.node_id}",
         "id": node.node_id,
@@ -161,7 +161,7 @@ def listed_build(node: NodeBuild) -> ListedBuild:
 def described(node: ClusterNode) -> DescribedNode:
     features = node.features
     return {
-        **listed(node),
+        **node_row(node),
         "quorum_lag_records": node.quorum.behind_records if node.quorum else None,
         "quorum_lag_ms": node.quorum.behind_ms if node.quorum else None,
         "uptime_ms": node.build.uptime_ms if node.build else None,

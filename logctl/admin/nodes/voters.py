@@ -312,7 +312,7 @@ def _listeners(quorum: Quorum, node_id: int) -> list[str]:
 
 @action("voter.add", apis=("AddRaftVoter",))
 def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
-    """The action that gives a node a vote. The leader cannot rehearse it; it waits until the node has caught up."""
+    """Give a node a vote once the node has caught up. Kafka has no dry run for this request."""
 
     need(session.cluster, "AddRaftVoter", session.deadline)
     node_id = int(arguments["node_id"])

@@ -28,7 +28,7 @@ from logctl.admin.changes.snapshot import (
     topic_from,
 )
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partition_files import read_partition_file
 from logctl.admin.partitions.partitions import parse_place, place_text, unknown_partition
 from logctl.client.admin.partitions import elect_leaders
@@ -170,7 +170,7 @@ def _resource(place: TopicPartition) -> Resource:
 
 
 def _listed(places: list[TopicPartition]) -> str:
-    names = listed(map(place_text, places), _NAMED_AT_MOST)
+    names = join_names(map(place_text, places), _NAMED_AT_MOST)
     return f"partition {names}" if len(places) == 1 else f"{len(places)} partitions: {names}"
 
 

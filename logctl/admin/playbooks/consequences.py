@@ -14,11 +14,11 @@ from logctl.admin.changes.consequence import Consequence, note, unknown
 from logctl.admin.changes.operation import Change, Plan, Step, overlaid
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.effects.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
+from logctl.admin.effects.dead_letters import DEAD_LETTERS_DROPPED, dead_letter_consequences
 from logctl.admin.effects.estimates import consequences_of
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.playbooks.projection import can_affect
-from logctl.admin.users.consequences import of_users
+from logctl.admin.users.consequences import user_consequences
 from logctl.common.errors import LogctlError
 
 _STEPS_ASSESSED: Final = 30
@@ -65,7 +65,10 @@ def _assessed(plan: Plan, earlier_changes: list[Change], session: Session) -> tu
     others = [entry for entry in consequences if entry.kind != DEAD_LETTERS_DROPPED]
     if earlier_changes and len(others) < len(consequences):
         with suppress(LogctlError):
-            return (*of_dead_letters(plan._replace(changes=(*earlier_changes, *plan.changes)), session), *others)
+            return (
+                *dead_letter_consequences(plan._replace(changes=(*earlier_changes, *plan.changes)), session),
+                *others,
+            )
     return consequences
 
 
@@ -76,7 +79,7 @@ def _without_removed_leftovers(
     others = [entry for entry in consequences if entry.kind not in _LEFTOVERS]
     if not earlier_steps or len(others) == len(consequences):
         return consequences
-    reassessed = of_users(plan._replace(steps=(*earlier_steps, *plan.steps)), session)
+    reassessed = user_consequences(plan._replace(steps=(*earlier_steps, *plan.steps)), session)
     return (*(entry for entry in reassessed if entry.kind in _LEFTOVERS), *others)
 
 

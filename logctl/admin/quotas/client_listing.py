@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, rate
 from logctl.admin.listings.listing import Listing, OfCluster
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.listing import QuotaEntityPart
 
 
@@ -56,7 +56,7 @@ def client_label(item: Mapping[str, Any]) -> str:
 
 def _names(title: str, field: str, spare: int) -> Column:
     return Column(
-        title, lambda item: listed(item[field], 2) or None, value=lambda item: ",".join(item[field]), spare=spare
+        title, lambda item: join_names(item[field], 2) or None, value=lambda item: ",".join(item[field]), spare=spare
     )
 
 

@@ -11,7 +11,7 @@ from typing import Final
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.client_estimates import SeenProducer, recent_producers
 from logctl.admin.quotas.client_listing import CLIENTS, ClientLimit, ListedClient, client_columns, client_label
 from logctl.admin.quotas.client_survey import (
@@ -86,7 +86,7 @@ class ClientMonitor:
 
     def _gaps(self, survey: ClientSurvey, has_reports: bool) -> Iterator[str]:
         if survey.unmeasured:
-            where = f"on broker {listed(survey.unmeasured)}" if has_reports else "on this cluster"
+            where = f"on broker {join_names(survey.unmeasured)}" if has_reports else "on this cluster"
             yield f"only group members and idempotent producers can be seen {where}"
             yield "unknown: users, software, bytes, throttling, producers' client ids"
         elif self._group_failures:

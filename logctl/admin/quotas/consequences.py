@@ -12,7 +12,7 @@ from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed, with_letters
+from logctl.admin.listings.wording import counted, join_names, with_letters
 from logctl.admin.quotas.quota_check import QuotaCheck
 from logctl.admin.quotas.quota_reach import UNNAMED, QuotaLimits
 from logctl.admin.quotas.quotas import (
@@ -33,7 +33,7 @@ _NOUNS: Final = {USER: "user", CLIENT_ID: "client id", IP: "IP address"}
 _Changes = dict[Subject, dict[str, float | None]]
 
 
-def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
+def quota_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the scope of each changed quota among the quotas that the plan leaves, and the clients that it slows."""
     if not (changed := _changes(plan)):
         return
@@ -49,7 +49,7 @@ def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
         rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=is_alone)
         yield from (row for row in rows if row.fields.get("limit") not in check.ineffective(subject))
     if rest := [str(subject) for subject in list(changed)[_SHOWN:]]:
-        names = listed(map(with_letters, rest))
+        names = join_names(map(with_letters, rest))
         yield note("more-quotas-changed", f"the plan also changes the quotas of {names}", entities=rest)
     users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
     yield from unknown_users(plan, session, users)
@@ -172,7 +172,7 @@ def _rank(subject: Subject) -> int:
 
 
 def _others_text(others: list[Subject], key: str, quotas: QuotaLimits) -> str:
-    limits = listed(f"{other.phrase} ({limit_text(key, quotas[other][key])})" for other in others)
+    limits = join_names(f"{other.phrase} ({limit_text(key, quotas[other][key])})" for other in others)
     return limits and f"{key} of {limits}"
 
 
@@ -194,7 +194,7 @@ QUOTA_KIND: Final = ResourceKind(
     "quota",
     actions=(change_quota,),
     observe=observe_quotas,
-    consequences=(of_quotas,),
+    consequences=(quota_consequences,),
     check_aim=check_quotas,
     shown_by="quota list",
 )

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.registry import find
 from logctl.admin.listings.units import rate_text, size_text
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.client_survey import ClientSurvey, SeenClient, TrafficRates
 from logctl.admin.quotas.quotas import Subject, in_order, limit_text, subject_arguments, typed_limit
 from logctl.client.names import or_near
@@ -113,7 +113,7 @@ class QuotaReach(NamedTuple):
         if slowed and key == PRODUCE_RATE:
             yield note("producer-timeouts", "a slowed producer's records can time out and fail")
         if slowed and len(groups) > 1 and (client_id := dict(subject.parts).get(CLIENT_ID)):
-            message = f"{len(groups):,} groups use the client id {client_id} and share this limit: {listed(groups)}"
+            message = f"{len(groups):,} groups use the client id {client_id} and share this limit: {join_names(groups)}"
             advice = "to limit only one group, give its consumers their own client.id"
             yield Consequence("quota-shared", Severity.WARNING, message, fields, advice)
 
@@ -158,7 +158,7 @@ def oversized_batches(
         size_bytes = max(largest[topic] for topic in blocked)
         yield warning(
             "quota-below-batch",
-            f"consumers of {listed(blocked)} stop at a batch of {size_text(size_bytes)}: {rule}",
+            f"consumers of {join_names(blocked)} stop at a batch of {size_text(size_bytes)}: {rule}",
             f"to let them read: {_command_for_batch(subject, size_bytes, window_s)}",
             entity=str(subject),
             topics=blocked,
@@ -200,12 +200,12 @@ def _client_document(seen: SeenClient, key: str) -> dict[str, object]:
 def _client_text(seen: SeenClient, key: str) -> str:
     rates = _rates(seen, key)
     busiest = [topic for _, topic in sorted(rates, key=lambda place: -rates[place])]
-    topics = listed(dict.fromkeys(busiest or sorted(topic for topic, _ in seen.assigned)), 2)
+    topics = join_names(dict.fromkeys(busiest or sorted(topic for topic, _ in seen.assigned)), 2)
     who, rate = f"{seen.client_id or 'a client'} on {seen.address}", rate_text(sum(rates.values()))
     if key == PRODUCE_RATE:
         return f"{who}, which writes {rate} to {topics}"
     if seen.groups:
-        who += f" (group{'s' * (len(seen.groups) > 1)} {listed(sorted(seen.groups), 2)})"
+        who += f" (group{'s' * (len(seen.groups) > 1)} {join_names(sorted(seen.groups), 2)})"
     if seen.is_measured:
         return f"{who}, which reads {rate} of {topics}"
     return f"{who}, which needs about {rate} to keep up with {topics}" if rates else f"{who}, which reads {topics}"

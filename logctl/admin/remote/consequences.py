@@ -11,7 +11,7 @@ from logctl.admin.remote.machine_builds import site_builds
 from logctl.admin.remote.machines import machines_of
 
 
-def of_other_builds(plan: Plan, session: Session) -> Iterator[Consequence]:
+def other_build_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the nodes that stay on another build than the plan's: as a note for an upgrade, whose first node may be a
     trial, and as a warning for a rollback."""
     changed = {

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.moves.held import held_by
 from logctl.admin.partitions.partitions import place_text
 from logctl.admin.remote.node_files import directories_in
@@ -60,7 +60,7 @@ def with_loss(
     held = held_by(int(host.node_id or 0), cluster)
     only = [item for item in held if not {*item.partition.isr, *(item.partition.elr or ())}.difference(emptied)]
     if only:
-        names = listed([place_text(item.place) for item in only], _NAMED_PARTITIONS)
+        names = join_names([place_text(item.place) for item in only], _NAMED_PARTITIONS)
         extent = "" if machine.cluster_id is None else ", unless they are in the node's other directories"
         loss = f"{lacks}. {counted(len(only), 'partition')} had no other in-sync replica: {names}"
         loss += f". If the node is formatted, the records of these partitions are lost{extent}"

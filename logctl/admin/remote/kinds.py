@@ -3,8 +3,8 @@
 from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.nodes.consequences import of_departures, of_restarts
-from logctl.admin.remote.consequences import of_other_builds
+from logctl.admin.nodes.consequences import departure_consequences, restart_consequences
+from logctl.admin.remote.consequences import other_build_consequences
 from logctl.admin.remote.install_preview import file_lines
 from logctl.admin.remote.machines import install, observe_machines, restore, uninstall
 from logctl.admin.remote.programs import observe_programs, replace_program
@@ -13,10 +13,17 @@ from logctl.admin.remote.services import observe_services, restart_service
 from logctl.admin.remote.units import disable_unit, observe_units, set_unit_aside, start_units
 
 SERVICE_KIND: Final = ResourceKind(
-    "service", actions=(restart_service,), observe=observe_services, consequences=(of_restarts,), name_ends_at="@"
+    "service",
+    actions=(restart_service,),
+    observe=observe_services,
+    consequences=(restart_consequences,),
+    name_ends_at="@",
 )
 PROGRAM_KIND: Final = ResourceKind(
-    "program", actions=(replace_program,), observe=observe_programs, consequences=(of_restarts, of_other_builds)
+    "program",
+    actions=(replace_program,),
+    observe=observe_programs,
+    consequences=(restart_consequences, other_build_consequences),
 )
 MACHINE_KIND: Final = ResourceKind(
     "machine",
@@ -31,7 +38,7 @@ UNIT_KIND: Final = ResourceKind(
     "unit",
     actions=(start_units, disable_unit, set_unit_aside),
     observe=observe_units,
-    consequences=(of_departures,),
+    consequences=(departure_consequences,),
     shown_by="node logs",
     needs_broker=False,
 )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.groups.groups import GroupSelection, served_groups
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.remote.executable import ExecutableBuild
 from logctl.client.admin.group_kinds import IDLE_STATES
 from logctl.client.deadline import Deadline
@@ -18,7 +18,8 @@ def unserved_uses(cluster: Cluster, build: ExecutableBuild, blocking: bool, dead
     served = served_groups(cluster, GroupSelection(kinds=build.unserved_groups), deadline)
     active = [group for group in served.groups if group.state.lower() not in IDLE_STATES]
     uses = [
-        f"{build} does not serve {kind} groups, so the members of these groups would stop working: {listed(names, 5)}"
+        f"{build} does not serve {kind} groups, so the members of these groups would stop working: "
+        f"{join_names(names, 5)}"
         for kind in build.unserved_groups
         if (names := [group.name for group in active if group.kind.lower() == kind])
     ]

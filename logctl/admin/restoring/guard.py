@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
@@ -67,7 +67,7 @@ class Protection(NamedTuple):
         ]
         if self.denied:
             parts = [
-                f"temporary ACLs deny {listed(self.denied, 10)} to write to topic {topic} until its restore ends: "
+                f"temporary ACLs deny {join_names(self.denied, 10)} to write to topic {topic} until its restore ends: "
                 "their writes fail with TOPIC_AUTHORIZATION_FAILED, and a write of any other user stops the restore"
             ]
         if seals:

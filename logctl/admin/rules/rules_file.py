@@ -10,7 +10,7 @@ from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.topic_transition import OTHER_TOPICS
 from logctl.admin.expressions.expressions import CelNotInstalled, Expression
 from logctl.admin.journal.team_topics import TEAM_TOPICS
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import plugins
 from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
 from logctl.common.errors import LogctlError, UsageError
@@ -122,7 +122,7 @@ def broken_protections(rules: SiteRules, effects: Iterable[Effect], hidden: Coll
             reason = f"{entry.message} ({entry.where})"
             if (kind, name) == ("topic", OTHER_TOPICS):
                 if patterns := [pattern for pattern in entry.patterns.get(kind, ()) if pattern not in TEAM_TOPICS]:
-                    yield f"the change may reach hidden topics, and {listed(patterns)} is protected: {reason}"
+                    yield f"the change may reach hidden topics, and {join_names(patterns)} is protected: {reason}"
             elif entry.covers(kind, name):
                 unseen = ", whose settings this user cannot read," if kind == "topic" and name in hidden else ""
                 yield f"{kind} {name}{unseen} is protected{against}{entry.match_remark(kind, name)}: {reason}"

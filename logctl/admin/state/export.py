@@ -13,7 +13,7 @@ from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import StateSection, declaration
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
@@ -122,8 +122,8 @@ def _warn_of_open_runs(session: Session, scope: OwnerScope, found: Mapping[str, 
     for run, changed in changed_by_open_runs(session):
         if names := sorted(map(str, filter(is_exported, changed))):
             session.front_end.warn(
-                f"{run} is unfinished and has changed {listed(names, 10)}, so the exported values may be temporary; "
-                "export again after that run has finished or was rolled back"
+                f"{run} is unfinished and has changed {join_names(names, 10)}, so the exported values may be "
+                f"temporary; export again after that run has finished or was rolled back"
             )
 
 
@@ -141,7 +141,7 @@ def _settings_left_out(session: Session) -> Iterator[str]:
         described = describe_each(session.cluster, entities, session.deadline)
         names = [entity.name for entity, configs in described.answers.items() if any(one.is_set for one in configs)]
         if names := sorted([*names, *(entity.name for entity in described.missing)]):
-            yield f"{sentence}: {listed(names, 10)}; show them with `logctl config list --{kind} NAME`"
+            yield f"{sentence}: {join_names(names, 10)}; show them with `logctl config list --{kind} NAME`"
 
 
 def _of_service(

@@ -36,7 +36,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls.rules import Rule, pattern_meant, word_from
 from logctl.admin.changes.documents import Value, files_of, read_documents
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import declaration, plugins
 from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.state.acl_presets import preset_rules
@@ -214,7 +214,7 @@ def load_state(
         _refuse_valueless_sections(documents)
     declared = declared_in(documents, files, attempt)
     if unread := _in_subfolders(paths, files, parameters or {}, deletes):
-        warning = f"subfolders are not read: {listed(list(unread))}; to apply these files, name their folders too"
+        warning = f"subfolders are not read: {join_names(list(unread))}; to apply these files, name their folders too"
         items = [item for items in unread.values() for item in items if deletes]
         spared = {(item.kind, str(item.wanted)): item.where for item in items if item.owner in (STRIMZI, TOPICCTL)}
         if deletes:

@@ -10,7 +10,7 @@ from difflib import get_close_matches
 from typing import Final
 
 from logctl.admin.changes.documents import Value
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 
 STRIMZI: Final = "strimzi"
@@ -48,7 +48,7 @@ class ForeignTopics:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        return tuple(f"{listed(positions)}: {sentence}" for sentence, positions in self._omissions.items())
+        return tuple(f"{join_names(positions)}: {sentence}" for sentence, positions in self._omissions.items())
 
     def read(self, document: Value) -> Iterator[tuple[DeclaredTopic, Value]]:
         """Yield each topic of a document with its position. Raises UsageError."""

@@ -11,7 +11,7 @@ from logctl.admin.acls.name_mismatch import NameMismatch
 from logctl.admin.acls.rules import Rule
 from logctl.admin.acls.unmatchable import acl_mismatches
 from logctl.admin.changes.documents import Value
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.unmatchable import quota_mismatches
 from logctl.admin.rules.conditions import TopicCondition, TopicValues
 from logctl.admin.rules.rules_file import SiteRules, read_rules
@@ -77,7 +77,7 @@ class _Lint:
         for condition in rules.conditions:
             self._apply(condition, topics)
         for entry in rules.protected:
-            protected = listed([f"{kind} {name}" for kind, names in entry.patterns.items() for name in names])
+            protected = join_names([f"{kind} {name}" for kind, names in entry.patterns.items() for name in names])
             self.add("undecided", f"{entry.where}: the protection of {protected} depends on what the cluster has now")
 
     def _add_mismatches(self, item: Item, mismatches: Iterable[NameMismatch]) -> None:
@@ -125,7 +125,7 @@ class _Lint:
             elif missing:
                 undecided.setdefault(", ".join(missing), []).append(topic["name"])
         for needed, names in undecided.items():
-            self.add("undecided", f"{condition.where}: the rule needs the cluster's {needed} for {listed(names)}")
+            self.add("undecided", f"{condition.where}: the rule needs the cluster's {needed} for {join_names(names)}")
 
 
 def _positions(value: Value) -> Iterator[tuple[str, str]]:

@@ -26,7 +26,7 @@ from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser
@@ -135,7 +135,7 @@ class ApplyState(NamedTuple):
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
         whole = merge_plans(title, plans)
         note = _unchanged_note(undeclared, unverified)
-        if names := listed(name for part in parts for name in part.uncompared):
+        if names := join_names(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
             if whole.steps or undeclared or unverified:
                 unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
@@ -169,7 +169,10 @@ def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str
     """Yield a warning for the topics that have settings of their own, but are declared without `configs`."""
     topics = [snapshot.topics.get(wanted.name) for wanted, _ in declared_topics(declared) if wanted.configs is None]
     if names := [topic.name for topic in topics if topic and set(topic.configs or ()).difference(OF_A_MOVE)]:
-        yield f"the settings of {listed(names)} are neither compared nor removed: declare `configs`, or `configs: {{}}`"
+        yield (
+            f"the settings of {join_names(names)} are neither compared nor removed: declare `configs`, or `configs: "
+            f"{{}}`"
+        )
 
 
 def _unchanged_note(undeclared: Sequence[str], unverified: Sequence[str]) -> str:

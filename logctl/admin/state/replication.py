@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, obse
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.lease_wait import wait_for_leases
 from logctl.admin.journal.sharing_mark import is_shared
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.moves.facts import facts_of
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of, unfinished_reassignments
@@ -106,7 +106,7 @@ def leftover_throttles(session: Session, declared: Declared) -> Plan:
         plan = merge_plans("", [restoration(left_over)], cluster.cluster_id)
         return plan._replace(warnings=(*plan.warnings, *running_elsewhere(claims)))
     warnings = (
-        f"the move of {listed(sorted(names & claim.partitions.keys()))} has ended, but the replication throttle of "
+        f"the move of {join_names(sorted(names & claim.partitions.keys()))} has ended, but the replication throttle of "
         f"plan {claim.plan_id} is still set; remove the throttle with `logctl reassign throttle clear`"
         for claim, *_ in left_over
     )
@@ -120,7 +120,7 @@ def _unowned_throttle_warnings(session: Session, topics: set[str]) -> tuple[str,
         settings = throttle_settings(session.cluster, (), sorted(topics), session.deadline)
     throttled = [entity.name for entity, values in settings.items() if set(values.values()) - {None, "", "*"}]
     warning = (
-        f"a move from another machine or tool has throttled replicas of {listed(throttled)}; if the throttle "
+        f"a move from another machine or tool has throttled replicas of {join_names(throttled)}; if the throttle "
         "outlasts the move, remove it with `logctl reassign throttle clear --all`"
     )
     return (warning,) if throttled else ()

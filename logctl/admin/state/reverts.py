@@ -25,7 +25,7 @@ from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.listing import author_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.state.adoptions import ADOPTIONS, record_adoptions
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import Declined, OperationFailed, UsageError
@@ -181,10 +181,11 @@ def _is_same(field: str, first: object, second: object) -> bool:
 
 def _changes_text(reverted: _Reverted) -> str:
     texts = (
-        f"{record.plan_id} by {author_text({'by': record.by, 'login': record.login})} at {record.at} ({listed(edits)})"
+        f"{record.plan_id} by {author_text({'by': record.by, 'login': record.login})} at {record.at} "
+        f"({join_names(edits)})"
         for record, edits in reverted.items()
     )
-    return f"{counted(len(reverted), 'change')} made outside the state files: {listed(texts, _SHOWN)}"
+    return f"{counted(len(reverted), 'change')} made outside the state files: {join_names(texts, _SHOWN)}"
 
 
 def _warning(reverted: _Reverted, is_refused: bool) -> Consequence:
@@ -209,7 +210,7 @@ def _topic_command(topic: Resource, edits: Iterable[_Edit]) -> str | None:
 def _refusal(deleting: _Reverted, edits: Sequence[_Edit], target: ClusterTarget) -> Declined:
     topics = dict.fromkeys(earlier.resource for reverted in deleting.values() for earlier in reverted)
     commands = [f"`{command_for(target, line)}`" for topic in topics if (line := _topic_command(topic, edits))]
-    directly = f"run {listed(commands, _SHOWN)}, or " if len(commands) == len(topics) else ""
+    directly = f"run {join_names(commands, _SHOWN)}, or " if len(commands) == len(topics) else ""
     return Declined(
         f"nothing was changed, because the plan would delete records by reverting {_changes_text(deleting)}",
         "to keep the records, put the cluster's present values into the state files; to delete the records, "

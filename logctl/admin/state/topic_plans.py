@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
@@ -62,7 +62,7 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
             _compare_topic(part, wanted, topic, snapshot, state)
     if unverified:
         part.unverified.append(
-            f"the declared replication factor of {listed(unverified)} is neither checked nor applied: "
+            f"the declared replication factor of {join_names(unverified)} is neither checked nor applied: "
             "this cluster does not report replicas"
         )
     names = {topic.name for topic in declared.topics}

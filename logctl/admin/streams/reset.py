@@ -19,13 +19,20 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.operations import group_resource, is_live, moves_text, moving, positions, state_of_group
+from logctl.admin.groups.operations import (
+    group_resource,
+    is_live,
+    moves_text,
+    plan_offset_change,
+    positions,
+    state_of_group,
+)
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo, prepare, with_removal
 from logctl.admin.groups.reset_request import read_offsets_file
 from logctl.admin.groups.streams_applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.groups.streams_status import topology_change_advice
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.admin.group_kinds import STREAMS
 from logctl.client.names import check_name
@@ -80,7 +87,7 @@ class ApplicationResetRequest(NamedTuple):
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
             warnings.append(
-                f"the committed offsets of these Kafka Streams input topics are not reset: {listed(left)}", _NAMED
+                f"the committed offsets of these Kafka Streams input topics are not reset: {join_names(left)}", _NAMED
             )
         if application.group is not None and application.group.kind == STREAMS:
             warnings.append(
@@ -147,13 +154,13 @@ def choose_topics(
     if left := [topic for topic in internal if topic not in deleted]:
         warnings.append(
             f"the reset keeps these internal topics of Kafka Streams application {application.name}: "
-            f"{listed(left, _NAMED)}"
+            f"{join_names(left, _NAMED)}"
         )
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
         warnings.append(
             f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: "
-            f"{listed(topics, _NAMED)}"
+            f"{join_names(topics, _NAMED)}"
         )
     return deleted, warnings
 
@@ -169,7 +176,7 @@ def _not_internal(application: StreamsApplication, flag: str, pattern: str) -> O
 
 def _undecided(application: StreamsApplication, topics: Sequence[str]) -> OperationFailed | AccessDenied:
     name, owners = application.name, application.internal
-    doubts = listed([f"{topic} ({owners[topic].doubt})" for topic in topics], _NAMED)
+    doubts = join_names([f"{topic} ({owners[topic].doubt})" for topic in topics], _NAMED)
     kind = AccessDenied if any(owners[topic].denied for topic in topics) else OperationFailed
     return kind(
         f"these topics might not be internal topics of Kafka Streams application {name}: {doubts}",
@@ -180,7 +187,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
 
 def _running(name: str, members: Sequence[str]) -> OperationFailed:
     return OperationFailed(
-        f"Kafka Streams application {name} has active members: {listed(list(dict.fromkeys(members)), _NAMED)}",
+        f"Kafka Streams application {name} has active members: {join_names(list(dict.fromkeys(members)), _NAMED)}",
         "stop all instances of the Kafka Streams application; they stay in the group until their sessions time out "
         "or --force removes them",
     )
@@ -235,7 +242,7 @@ class ResetApplication(NamedTuple):
     def _commit(self, state: State, offsets: Mapping[TopicPartition, int]) -> tuple[Change, Step]:
         """The group must still be empty afterwards, or a resumed plan would delete topics of a running application."""
         sentence = f"reset the offsets of group {self.name}: {moves_text(positions(state), offsets)}"
-        change, step = moving(self.name, state, offsets, sentence)
+        change, step = plan_offset_change(self.name, state, offsets, sentence)
         if state is not None and is_live(state):
             change, step = with_removal(change, step, state)
         after: dict[str, Any] = {"state": "Empty", **(change.after or {})}

@@ -13,7 +13,7 @@ from logctl.admin.groups.operations import (
     DeleteOffsets,
     group_resource,
     moves_text,
-    moving,
+    plan_offset_change,
     positions,
     state_of_group,
 )
@@ -42,7 +42,9 @@ def review_offsets(arguments: SetOffsetsArguments) -> Operation:
 
     def plan(snapshot: Snapshot) -> Plan:
         state = state_of_group(snapshot, group)
-        change, step = moving(group, state, wanted, f"reset group {group}: {moves_text(positions(state), wanted)}")
+        change, step = plan_offset_change(
+            group, state, wanted, f"reset group {group}: {moves_text(positions(state), wanted)}"
+        )
         if state is not None and arguments.get("remove_members"):
             change, step = with_removal(change, step, state)
         lost = f"the offsets of group {group} are committed without their metadata, which only the author's journal has"

@@ -6,7 +6,7 @@ from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, R
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.journal.review import StepOperation, reviews
 from logctl.admin.listings.units import rate_text
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.cancel import CancelArguments, CancelMoves, cancel
 from logctl.admin.moves.held import every_partition
@@ -51,7 +51,7 @@ def review_wave(arguments: MoveArguments) -> Operation:
         )
         forth = {**arguments, **arguments_of(TargetReplicas(move.place, move.after) for move in moves)}
         back = {**arguments, **arguments_of(origins), "drains": []}
-        names, pace = listed(place_text(move.place) for move in moves), _pace_text(arguments)
+        names, pace = join_names(place_text(move.place) for move in moves), _pace_text(arguments)
         undo = Undo(move_replicas.name, f"move {names} back{pace}", back)
         step = Step(move_replicas.name, wave_sentence(moves) + pace, forth, undo=undo)
         return _plan_of("move replicas", changes, step)
@@ -114,7 +114,7 @@ def _throttle_actions(arguments: ClaimArguments, *, replaces: bool) -> tuple[Thr
         if value
     ]
     rates = [int(rate) for values in claim.rates.values() for rate in values.values() if rate]
-    restored = ", ".join(earlier) or f"none on brokers {listed(claim.rates)}"
+    restored = ", ".join(earlier) or f"none on brokers {join_names(claim.rates)}"
     lift = lift._replace(sentence=f"{lift.sentence}: {restored}", risk=_risk(rates))
     return claim, limit._replace(risk=_risk([claim.bytes_per_s])), lift
 

@@ -19,7 +19,7 @@ from logctl.admin.compaction.cleaner_settings import (
 from logctl.admin.compaction.compaction import TriggerArguments, TriggerCompaction, trigger
 from logctl.admin.configs.changes import Append, ChangeSettings, ConfigArguments, Edit, Subtract, change_settings
 from logctl.admin.journal.review import StepOperation, reviews
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.elections import Elect, ElectArguments, ElectionType, elect
 from logctl.admin.topics.changes import (
     CombinedOperation,
@@ -78,7 +78,7 @@ def review_settings(arguments: ConfigArguments) -> Operation:
         ChangeSettings(first, {name: edit for name, _, edit in key}, tuple(others))
         for key, (first, *others) in alike.items()
     )
-    names = listed(entity for entities in alike.values() for entity in entities)
+    names = join_names(entity for entities in alike.values() for entity in entities)
     return CombinedOperation(f"change settings of {names}", tuple(operations))
 
 

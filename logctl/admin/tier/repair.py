@@ -17,7 +17,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify import TierVerifier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
@@ -150,7 +150,7 @@ def _name(segment: RemoteSegment) -> str:
 
 
 def _line(faulty: _FaultySegment) -> str:
-    nodes = listed(list(map(str, faulty.holders)))
+    nodes = join_names(list(map(str, faulty.holders)))
     source = f"the segment is on broker{'s' * (len(faulty.holders) > 1)} {nodes}"
     fault = next(iter(faulty.faults.values())).message
     return f"{_name(faulty.segment)}: {fault}; {source if faulty.holders else 'no running broker has the segment'}"

@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotR
 from logctl.admin.configs.closing_marker import marked
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.restoring.guard import Protection, choose_protection
 from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.target import (
@@ -124,11 +124,13 @@ class RestoreRequest(NamedTuple):
             hint = f"did you mean the topic {near[0]}?" if near else hint
             raise OperationFailed(f"the remote store {store.url} has no topic {self.topic}", hint)
         if self.topic_id is None and len(ids) > 1:
-            message = f"the remote store {store.url} has {len(ids)} topics named {self.topic} (ids {listed(ids, 10)})"
+            message = (
+                f"the remote store {store.url} has {len(ids)} topics named {self.topic} (ids {join_names(ids, 10)})"
+            )
             raise UsageError(message, f"choose the topic to restore with --topic-id ID; {hint}")
         if self.topic_id is not None and self.topic_id not in ids:
             message = f"the remote store {store.url} has no topic {self.topic} with the id {self.topic_id}"
-            raise OperationFailed(message, f"choose from: {listed(ids, 10)}")
+            raise OperationFailed(message, f"choose from: {join_names(ids, 10)}")
         return topic_folder(self.topic, ids[self.topic_id or next(iter(ids))])
 
     def _compare_start(self, session: Session, store: ObjectStore, selection: PartitionSelection, end: int) -> None:
@@ -236,7 +238,7 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
         yield (
             f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} "
             "are not restored, because the remote store has no commit or abort marker for them; "
-            f"first offset of each transaction: {listed(sorted(one[1] for one in undecided))}"
+            f"first offset of each transaction: {join_names(sorted(one[1] for one in undecided))}"
         )
     if selection.replaced:
         yield f"not restored: {replaced_text(selection.replaced)}"

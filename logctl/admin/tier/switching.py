@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings, config_arguments
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.journal.tier_undo import TOTAL_LIMITS
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.tier.listing import limits_text
 from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, configure, tier_of, tier_state
 from logctl.admin.topics.tier_status import COPY_DISABLE, topic_tier
@@ -137,7 +137,7 @@ class EnableTier(NamedTuple):
                 f"if the topic needs no compaction, run `logctl config set --topic {self.topic} cleanup.policy=delete`",
             )
         if without := (snapshot.states.get(STORES) or {}).get("without"):
-            names = listed([str(node) for node in without], _BROKERS_SHOWN)
+            names = join_names([str(node) for node in without], _BROKERS_SHOWN)
             brokers = f"broker {names} has" if len(without) == 1 else f"brokers {names} have"
             raise OperationFailed(
                 f"topic {self.topic} cannot use tiered storage: {brokers} no remote storage",

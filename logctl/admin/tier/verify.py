@@ -28,7 +28,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.tier import store_contents as contents
 from logctl.admin.tier.histories import contradicts_leader, histories, histories_text
 from logctl.admin.tier.store_access import open_named_store, reported_url
@@ -83,13 +83,15 @@ def verify_tier(
     if verifier.in_progress:
         not_checked.append(f"{counted(verifier.in_progress, 'segment')} with an upload or deletion in progress")
     if verifier.unreadable:
-        not_checked.append(f"whether the logs of {listed(verifier.unreadable)} match their segments; that needs Read")
+        not_checked.append(
+            f"whether the logs of {join_names(verifier.unreadable)} match their segments; that needs Read"
+        )
     for sentence in not_checked:
         session.front_end.note(f"not checked: {sentence}")
     if others := verifier.other_folders:
         session.front_end.note(
             f"the remote store {store.url} also has {counted(len(others), 'folder')} for topic ids that "
-            f"are not in this cluster's metadata, possibly another cluster's: {listed(others)}"
+            f"are not in this cluster's metadata, possibly another cluster's: {join_names(others)}"
         )
     if verifier.faulty:
         session.front_end.note("with --repair, brokers that still have these segments upload the objects again")

@@ -9,7 +9,7 @@ from statistics import median_low
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.timeline.group_log import GroupLog, covers
 from logctl.admin.timeline.timeline import UNKNOWN, Timeline
 from logctl.admin.timeline.words import EventKind
@@ -159,7 +159,7 @@ def _merged(events: Iterable[PartitionEvent], belongs: Callable[[int, int], bool
 
 def _event(kind: EventKind, parts: Sequence[PartitionEvent], partitions: int) -> GroupEvent:
     places = sorted({part.place for part in parts})
-    where = "all partitions" if len(places) == partitions > 1 else listed(f"{topic}:{n}" for topic, n in places)
+    where = "all partitions" if len(places) == partitions > 1 else join_names(f"{topic}:{n}" for topic, n in places)
     if kind == "rewound":
         detail = f"by {counted(sum(part.extent for part in parts), 'record')} in {where}"
     elif kind == "stalled":

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from logctl.admin.listings.period import Period
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.timeline.end_search import search_times
 from logctl.admin.timeline.past_commits import Offsets
 from logctl.admin.timeline.past_ends import SearchedPartition, probe_pauses
@@ -111,4 +111,4 @@ def with_remarks(history: OffsetHistory, notes: list[str], failures: dict[str, L
 
 
 def partition_names(places: Iterable[TopicPartition]) -> str:
-    return listed(f"{topic}:{number}" for topic, number in sorted(places))
+    return join_names(f"{topic}:{number}" for topic, number in sorted(places))

@@ -6,7 +6,7 @@ from functools import partial
 
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import iso_time
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.timeline.listing import GROUP_HISTORY, TOPIC_HISTORY, GroupPoint, HistoryEvent, HistoryGap, TopicPoint
 from logctl.admin.timeline.picture import picture, remarks
 from logctl.admin.timeline.points import Gap, OffsetHistory, Point
@@ -24,10 +24,10 @@ def history_view(history: OffsetHistory, cluster_id: str | None, group: str | No
         "notes": list(history.notes),
     }
     if group is None:
-        subject = f"Topic {listed(topics)}"
+        subject = f"Topic {join_names(topics)}"
         view = TOPIC_HISTORY.view([_topic_point(point) for point in history.points], history.failures, **also)
     else:
-        subject = f"Group {group} on {listed(topics)}"
+        subject = f"Group {group} on {join_names(topics)}"
         events = [
             HistoryEvent(time=iso_time(e.at_ms), time_ms=e.at_ms, kind=e.kind, detail=e.detail) for e in history.events
         ]

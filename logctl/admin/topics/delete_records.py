@@ -25,7 +25,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_reading
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partition_files import read_partition_file, whole_number
 from logctl.admin.partitions.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.changes import planned_topic_id
@@ -176,7 +176,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     sizes = [_share(offset, state) for offset, state in mine.values()]
     about = "" if None in sizes else f", about {size_text(sum(filter(None, sizes)))}"
     ends = (f"partition {number} before offset {offset}" for (_, number), (offset, _) in mine.items())
-    sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
+    sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {join_names(ends, _NAMED_AT_MOST)}"
     sentence += "; disk space returns only in whole segments" if about else ""
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
     if topic_id := next(iter(mine.values()))[1].get("id"):

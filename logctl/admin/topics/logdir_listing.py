@@ -75,7 +75,7 @@ def place(held: tuple[BrokerLogDir, LogDirReplica]) -> tuple[int, str, int, bool
     return log_dir.broker, replica.topic, replica.partition, replica.is_future
 
 
-def listed(log_dir: BrokerLogDir) -> ListedLogDir:
+def log_dir_row(log_dir: BrokerLogDir) -> ListedLogDir:
     well = log_dir.failure is None
     return {
         "name": f"{log_dir.broker}:{log_dir.path}",

@@ -13,7 +13,7 @@ from logctl.admin.changes.matched_topics import MatchedTopics, match_topics
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.dashed_names import Build, for_partitions
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.names import is_internal, refuse_patterns
@@ -68,7 +68,7 @@ class MatchingChange(NamedTuple):
         if self.only and (rejected := self.only.rejected(session, {*matched.names} - {*self.names})):
             return matched._replace(
                 names=tuple(name for name in matched.names if name not in rejected),
-                notes=(*matched.notes, f"{self.only.others} are skipped: {listed(sorted(rejected), 10)}"),
+                notes=(*matched.notes, f"{self.only.others} are skipped: {join_names(sorted(rejected), 10)}"),
             )
         return matched
 

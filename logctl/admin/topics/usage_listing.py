@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column
 from logctl.admin.listings.units import count_text, duration_text, size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.unread import UnreadCount
 
 _READERS_SHOWN: Final = 20
@@ -67,7 +67,7 @@ def _retention_text(usage: Mapping[str, Any]) -> str | None:
 
 
 def _reader_names(usage: Mapping[str, Any]) -> str:
-    names = listed(reader["group"] + ("" if reader["running"] else " (no members)") for reader in usage["readers"])
+    names = join_names(reader["group"] + ("" if reader["running"] else " (no members)") for reader in usage["readers"])
     if not names and usage.get("application"):
         names = f"{usage['application']} (Kafka Streams)"
     if usage["readers_complete"]:

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.transactions.producers import holds, still_open, transactions_of
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import Wanted, edges
@@ -83,7 +83,7 @@ class BlockingTransaction(NamedTuple):
         read = [partition for partition in self.partitions if partition.records]
         if not read:
             return "a consumer group's offset commit waits for the transaction to end"
-        names = listed((partition.name for partition in read), _SHOWN)
+        names = join_names((partition.name for partition in read), _SHOWN)
         records = sum(partition.records for partition in read)
         return f"read_committed consumers cannot read {counted(records, 'record')} in {names}"
 

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from logctl.admin.changes.consequence import Consequence, note, notes_only
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.transactions import describe_transactions
 from logctl.client.positions import ranges
 
 
 @notes_only
-def of_ended_transactions(plan: Plan, session: Session) -> Iterator[Consequence]:
+def ended_transaction_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the records behind the last stable offsets of the transactions' partitions."""
     cluster, deadline = session.cluster, session.deadline
     aborted = (step.arguments for step in plan.steps if step.action == "transaction.abort")
@@ -27,7 +27,7 @@ def of_ended_transactions(plan: Plan, session: Session) -> Iterator[Consequence]
     if held:
         records, partitions = sum(held.values()), list(map(place_text, held))
         message = (
-            f"read_committed consumers of {listed(partitions)} can move past up to {counted(records, 'record')}, "
+            f"read_committed consumers of {join_names(partitions)} can move past up to {counted(records, 'record')}, "
             "and never get the aborted records among them"
         )
         yield note("readers-unblocked", message, partitions=partitions, records=records)

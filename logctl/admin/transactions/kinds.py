@@ -3,13 +3,13 @@
 from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.transactions.consequences import of_ended_transactions
+from logctl.admin.transactions.consequences import ended_transaction_consequences
 from logctl.admin.transactions.transactions import abort, observe_transactions, terminate
 
 TRANSACTION_KIND: Final = ResourceKind(
     "transaction",
     actions=(abort, terminate),
     observe=observe_transactions,
-    consequences=(of_ended_transactions,),
+    consequences=(ended_transaction_consequences,),
     shown_by="txn list",
 )

@@ -12,7 +12,7 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, unknow
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas.quotas import Quota, list_quotas, subject_arguments, subject_from
 from logctl.client.admin.tokens import list_tokens
 from logctl.client.connection.link import NotOffered
@@ -32,7 +32,7 @@ class _Belonging(NamedTuple):
     removal: str
 
 
-def of_users(plan: Plan, session: Session) -> Iterator[Consequence]:
+def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what stays of each deleted user, what each new user inherits, and the end of the operator's own login."""
     changes = [change for change in plan.changes if change.resource.kind == "user"]
     deleted = [change.resource.name for change in changes if change.after is None]
@@ -50,7 +50,9 @@ def of_users(plan: Plan, session: Session) -> Iterator[Consequence]:
     for name in named[:_USERS_SHOWN]:
         yield _of_user(name, belongings[f"User:{name}"], is_deleted=name in deleted)
     if rest := named[_USERS_SHOWN:]:
-        yield warning("more-user-leftovers", f"ACLs, quotas or tokens also name the users {listed(rest)}", users=rest)
+        yield warning(
+            "more-user-leftovers", f"ACLs, quotas or tokens also name the users {join_names(rest)}", users=rest
+        )
     if deleted:
         yield note("connections-stay", "open connections of a deleted user keep working until they log in again")
         yield from (
@@ -58,7 +60,7 @@ def of_users(plan: Plan, session: Session) -> Iterator[Consequence]:
         )
 
 
-def of_tokens(plan: Plan, session: Session) -> Iterator[Consequence]:
+def token_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield whose access a new delegation token carries, and whose logins an expired token ends."""
     for step in plan.steps:
         if step.action == "token.create":

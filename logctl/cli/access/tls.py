@@ -11,9 +11,9 @@ from logctl.admin.listings.listing import View
 from logctl.admin.nodes.certificates import (
     LISTED,
     WantedCertificate,
+    certificate_rows,
     expiry_warnings,
     issued_in,
-    listed,
     make,
     wanted_nodes,
 )
@@ -113,4 +113,4 @@ def list_command(
       logctl tls list /etc/logctl/tls
     """
 
-    return LISTED.view(listed(paths or [local_nodes.data_home() / "tls"]))
+    return LISTED.view(certificate_rows(paths or [local_nodes.data_home() / "tls"]))

@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.contexts.target import mirror_side
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.cli.mirror.run_options import durations_s, rate_bytes_per_s, requested_definition
 from logctl.cli.service.run_command import PreparedService, ServiceCall, ServiceLaunch
 from logctl.cli.shell import output
@@ -227,7 +227,7 @@ def _warn_of_transactions(source: ServiceCall, result: PassResult, timeout_s: fl
         name = str(transaction) if transaction and transaction.offset < end else "a transaction"
         places.setdefault(name, []).append(f"{place_text(partition)} (offsets {offset} to {end - 1})")
     for name, labels in list(places.items())[:_SHOWN_FAILURES]:
-        output.warn(neutral(f"not copied, because {name} was open on the source cluster: {listed(labels, 10)}"))
+        output.warn(neutral(f"not copied, because {name} was open on the source cluster: {join_names(labels, 10)}"))
     output.note("run the mirror again after the transactions have ended; `logctl txn producers --open` shows them")
 
 
@@ -251,8 +251,8 @@ def _summarize_groups(result: PassResult) -> None:
     for verdict, reason in _NOT_MOVED.items():
         if groups := [group for group, verdicts in result.groups.items() if verdict in verdicts]:
             outcome = "the offsets of these consumer groups were not all copied to the target cluster"
-            output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))
+            output.warn(neutral(f"{outcome}, because {reason}: {join_names(groups, 10)}"))
     if groups := [group for group, verdicts in result.groups.items() if GroupVerdict.INEXACT in verdicts]:
         reason = "their offsets are too old to be translated exactly, or precede the target topic's first record"
         outcome = "on the target cluster, these consumer groups may read records again or miss records"
-        output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))
+        output.warn(neutral(f"{outcome}, because {reason}: {join_names(groups, 10)}"))

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from numbers import Number
 from typing import Any, Final
 
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.cli.shell import output
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import parse_timeout_s
@@ -48,7 +48,7 @@ def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]
         if given.get(name) and (dropped := [text for text in options.get(name, ()) if text not in given[name]]):
             output.warn(
                 f"{option} replaces the field `{name}` of {path}, so these exclusions no longer apply: "
-                f"{listed(dropped, 10)}; repeat them with {option} to keep them"
+                f"{join_names(dropped, 10)}; repeat them with {option} to keep them"
             )
     options.update({name: value for name, value in given.items() if value is not None and value != []})
     for name, cluster in (("from", "source"), ("to", "target")):

@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.journal.history import JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.journals import journal_to_read, journal_version
-from logctl.admin.journal.listing import listed
+from logctl.admin.journal.listing import plan_row
 from logctl.admin.journal.reading import skipped_text
 from logctl.admin.timeline.changes import affected_resources
 from logctl.client.routing import Cluster
@@ -43,7 +43,8 @@ class _JournalFeed:
         warnings += [skipped_text(journal)] if journal.skipped else []
         facts = {"shared": journal.is_shared, "complete": not journal.fault, "warnings": warnings}
         self._items = ReadItems(
-            [{**listed(record), "affects": affected_resources(record)} for record in self.records.values()], facts=facts
+            [{**plan_row(record), "affects": affected_resources(record)} for record in self.records.values()],
+            facts=facts,
         )
 
 

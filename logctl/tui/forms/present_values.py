@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.tui.forms.topic_forms import FOREVER
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ UNREAD: Final = "unknown"
 
 def resources_text(kind: str, names: Sequence[str]) -> str:
     """Return 'topic orders', or '2 topics: orders, prices'."""
-    return f"{counted(len(names), kind)}: {listed(names)}" if names[1:] else f"{kind} {names[0]}"
+    return f"{counted(len(names), kind)}: {join_names(names)}" if names[1:] else f"{kind} {names[0]}"
 
 
 def present_text(kind: str, values: Iterable[str]) -> str:
@@ -29,7 +29,7 @@ def present_text(kind: str, values: Iterable[str]) -> str:
     if len(counts) == 1:
         return f"now {counts[0][0]}"
     parts = [f"{value} ({counted(count, kind)})" if count > 1 else value for value, count in counts]
-    return f"differs: {listed(parts)}"
+    return f"differs: {join_names(parts)}"
 
 
 def present_settings(kind: str, names: Sequence[str], settings: Collection[str], session: Session) -> dict[str, str]:

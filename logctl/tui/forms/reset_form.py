@@ -96,7 +96,7 @@ class ResetForm(HandMadeForm):
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Also for a group with members, whose plan would be refused."""
         from logctl.admin.changes.snapshot import observe
-        from logctl.admin.groups.consequences import of_new_offsets
+        from logctl.admin.groups.consequences import new_offset_consequences
         from logctl.admin.groups.operations import is_live, state_of_group
         from logctl.admin.groups.reset_request import ResetRequest
 
@@ -114,7 +114,7 @@ class ResetForm(HandMadeForm):
             members = counted(len((states[name] or {})["members"]), "member")
             lines.append([(f"group {name} has {members}: stop its consumers, or switch on 'Remove members'", ALERT)])
         offsets = {name: reset.wanted(name, state)[0] for name, state in states.items()}
-        return lines + consequence_rows(of_new_offsets(session, offsets), (), width, self.advice)
+        return lines + consequence_rows(new_offset_consequences(session, offsets), (), width, self.advice)
 
 
 def _is_duration(text: str) -> bool:

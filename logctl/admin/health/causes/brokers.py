@@ -25,7 +25,7 @@ from logctl.admin.health.causes.model import (
     start_remedy,
 )
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView, missing, unanswered
 from logctl.admin.nodes.damage import LogDirFault
 from logctl.client.connection.cluster_identity import OtherCluster
@@ -333,13 +333,13 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
         title = "No active controller"
         detail = "leader elections and metadata changes stop until a majority of the quorum's voters runs"
     elif late:
-        title = f"Quorum at risk: {'voter' if len(late) == 1 else 'voters'} {listed(late_ids)} behind"
+        title = f"Quorum at risk: {'voter' if len(late) == 1 else 'voters'} {join_names(late_ids)} behind"
         behind = "1 voter is" if len(late) == 1 else f"{len(late)} voters are"
         detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters in sync; {behind} behind"
     else:
         title, detail = "Quorum at risk", layout[0].sentence
     dead = [node_id for node_id in (evidence.local if leaderless else late_ids) if _startable(evidence, node_id)]
-    remedies = [start_remedy(f"start node{'s' if len(dead) > 1 else ''} {listed(dead, 5)}", dead)] if dead else []
+    remedies = [start_remedy(f"start node{'s' if len(dead) > 1 else ''} {join_names(dead, 5)}", dead)] if dead else []
     yield cause(
         "quorum-at-risk",
         severity_of(found),

@@ -10,7 +10,7 @@ from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.health.causes.model import LEVELS, Cause, Level
 from logctl.admin.health.findings import HealthFinding, HealthThresholds
 from logctl.admin.listings.cells import subject_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.wire.generations import was_recovered_between
@@ -235,7 +235,7 @@ def partitions_text(findings: Sequence[HealthFinding]) -> str:
 def topics_text(findings: Iterable[HealthFinding]) -> str:
     """Internal topics come last."""
     names = sorted(map(topic_of, findings), key=lambda name: name.startswith("__"))
-    return listed(names)
+    return join_names(names)
 
 
 def topic_of(finding: HealthFinding) -> str:

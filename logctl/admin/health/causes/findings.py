@@ -23,7 +23,7 @@ from logctl.admin.health.causes.model import Cause, Remedy, brokers_text, cause,
 from logctl.admin.health.causes.settings import size_setting
 from logctl.admin.health.findings import HealthFinding
 from logctl.admin.listings.units import duration_text, rate_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 
@@ -106,7 +106,7 @@ def compaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[
             "uncompacted-log",
             severity_of(found),
             f"topic {topics[0]}" if len(topics) == 1 else "cluster",
-            f"Cannot compact {listed(topics, 2)}",
+            f"Cannot compact {join_names(topics, 2)}",
             f"compaction failed in {counted(len(failed), 'log')}: {next(iter(failed.values()))}",
             hint=found[0].hint if retried else "free space on the full disk first: compaction needs room for a segment",
             effects=effects_of(found),

@@ -29,7 +29,7 @@ from logctl.admin.lag.words import (
     STALL_ADVICE,
 )
 from logctl.admin.listings.units import duration_text, rate_count_text
-from logctl.admin.listings.wording import counted, listed, with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.plugins import hooks
 from logctl.common.system import shell_words
 
@@ -458,7 +458,7 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
         "group-unsubscribed",
         "warning" if any(verdict.progress == "lag-growing" for _, verdict in left) else "info",
         f"group {backlog.group}",
-        f"Group {backlog.group} is unsubscribed from {listed(topics)}",
+        f"Group {backlog.group} is unsubscribed from {join_names(topics)}",
         f"no member subscribes, {backlog._replace(unmeasured=unmeasured).unread(left).text}",
         hint="start the consumer that reads these records, or delete the offsets if the group no longer needs them",
         effects=_partition_effects(left),

@@ -10,7 +10,7 @@ from typing import Final
 
 from logctl.admin.groups.expiry_listing import time_left_text
 from logctl.admin.health.causes.model import SHOW_HISTORY, UNCHECKED_MARK, Cause, cause, read_remedy
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 
 _SHOWN_GROUPS: Final = 5
 _NAMED_GROUPS: Final = 20
@@ -92,7 +92,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         causes[0]["severity"],
         "cluster",
         f"{len(causes):,} more groups {titles[kind]}",
-        listed(map(_group_of, causes), _NAMED_GROUPS) if is_note else "the worst first:",
+        join_names(map(_group_of, causes), _NAMED_GROUPS) if is_note else "the worst first:",
         hint="" if is_note else "`logctl dash` and -o json show the cause of each group",
         effects=_group_lines(causes) if not is_note or kind in _DETAILED_KINDS else (),
         remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.health.causes.model import KINDS, LEVELS, Cause, Level
 from logctl.admin.journal.declarations import DeclarationStore
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError
@@ -50,7 +50,7 @@ def mutes_for(wanted: str, causes: Sequence[Cause], until_ms: int) -> list[Mute]
         return [Mute(f"{sampled_kind} {wanted}", until_ms) for sampled_kind in _SAMPLED_KINDS]
     if kind in KINDS and subject and (subject.startswith("group ") or not kind.startswith("group-")):
         return [Mute(wanted, until_ms)]
-    reported = listed([repr(cause["name"]) for cause in causes], 10) if causes else "none"
+    reported = join_names([repr(cause["name"]) for cause in causes], 10) if causes else "none"
     raise OperationFailed(
         f"no reported cause has the name or subject {wanted!r}",
         f"give a full name, such as 'group-stopped group nightly'; causes reported now: {reported}",

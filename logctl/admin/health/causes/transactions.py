@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.health.broker_checks import transaction_severity
 from logctl.admin.health.causes.evidence import Evidence, Unexplained
 from logctl.admin.health.causes.model import Cause, Level, Remedy, cause, change_remedy, positional, read_remedy
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.transactions.blocking import BlockingTransaction
 
 _SHOWN: Final = 5
@@ -43,7 +43,7 @@ def _cause(
     transaction: BlockingTransaction, groups: Sequence[str], severity: Level, now_ms: int, is_shown: bool
 ) -> Cause:
     partitions = transaction.partitions
-    effects = [f"blocks {counted(len(groups), 'group')}: {listed(groups, _NAMED_GROUPS)}"] if groups else []
+    effects = [f"blocks {counted(len(groups), 'group')}: {join_names(groups, _NAMED_GROUPS)}"] if groups else []
     effects += [partition.effect for partition in partitions[:_SHOWN]]
     return cause(
         "transaction-hanging" if transaction.is_hanging else "transaction-open",
@@ -99,6 +99,6 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         causes[0]["severity"],
         "cluster",
         f"{len(causes):,} more transactions {'hang' if is_hanging else 'block consumers'}",
-        listed(found["subject"].partition(" ")[2] for found in causes),
+        join_names(found["subject"].partition(" ")[2] for found in causes),
         remedies=[read_remedy("list the transactions", words)],
     )

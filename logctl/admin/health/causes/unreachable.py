@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from logctl.admin.health.causes.model import Cause, cause, start_remedy
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.nodes.cluster_view import ClusterView, log_dir_paths
 from logctl.client.connection.link import Address
 from logctl.common.errors import AccessDenied, LogctlError
@@ -32,8 +32,10 @@ def unreachable_cause(
     down = [node for node in nodes if not node.is_running]
     states = [f"{_nodes_text(found)} {state}" for found, state in ((down, "down"), (suspended, "suspended")) if found]
     ids = sorted(node.node_id for node in (*down, *suspended))
-    label = f"{'start' if down else 'resume'} node{'s' if len(ids) > 1 else ''} {listed(ids, 5)}"
-    hint = error.hint or f"check that the brokers run, and that {listed(addresses)} can be reached from this machine"
+    label = f"{'start' if down else 'resume'} node{'s' if len(ids) > 1 else ''} {join_names(ids, 5)}"
+    hint = (
+        error.hint or f"check that the brokers run, and that {join_names(addresses)} can be reached from this machine"
+    )
     if ids:
         hint = f"the cluster's nodes are on this machine, in the folder {_folder(nodes)}"
     if faults := sorted(faults_of(down).values(), key=lambda fault: not fault.full_volume):
@@ -65,5 +67,5 @@ def _folder(nodes: Sequence[LocalNode]) -> Path:
 
 
 def _nodes_text(nodes: Sequence[LocalNode]) -> str:
-    ids = listed((node.node_id for node in nodes), 5)
+    ids = join_names((node.node_id for node in nodes), 5)
     return f"node {ids} is" if len(nodes) == 1 else f"nodes {ids} are"

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from logctl.admin.changes.operation import Step
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import SavedTopic, extents_of
@@ -27,9 +27,9 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
     has_groups = any(step.arguments["groups"] for step in steps)
     if has_groups and (outputs := [name for name, topic in topics.items() if _ends_with_transactions(store, topic)]):
         yield (
-            f"transactions wrote to {listed(outputs, 10)}, and the groups' offsets were saved before the records: if "
-            "the writer was not an earlier restore but an exactly-once application that ran during the backup, "
-            "that application repeats its last transactions, and writes their results twice"
+            f"transactions wrote to {join_names(outputs, 10)}, and the groups' offsets were saved before the "
+            f"records: if the writer was not an earlier restore but an exactly-once application that ran during "
+            f"the backup, that application repeats its last transactions, and writes their results twice"
         )
     if topics:
         yield from _query_warnings(session, store, topics)

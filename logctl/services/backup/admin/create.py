@@ -20,7 +20,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
 from logctl.client.names import TEAM_TOPICS, is_internal, no_match
@@ -95,7 +95,7 @@ class CreateRequest(NamedTuple):
             fail_on_gaps=self.fail_on_gaps,
         )
         sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
-        step = Step(create.name, f"{sentence}: {listed(chosen, 10)}" if chosen else sentence, arguments)
+        step = Step(create.name, f"{sentence}: {join_names(chosen, 10)}" if chosen else sentence, arguments)
         changes = (Change(_RESOURCE, None, {BY_STEP: True}),)
         warnings = (*(entry.sentence for entry in findings), *store.format_warnings())
         return ReadyPlan(Plan(f"add a backup point to {store.url}", changes, (step,), warnings=warnings))
@@ -179,7 +179,7 @@ class PointRun:
 
     def _refuse_failures(self, hint: str = "") -> None:
         if self.source.failures and (self._deletion or not self.source.topics):
-            raise OperationFailed(listed(self.source.failures), hint)
+            raise OperationFailed(join_names(self.source.failures), hint)
 
     def _read_earlier_points(self) -> None:
         source, (points, damaged) = self.source, self._store.points()

@@ -20,7 +20,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
@@ -115,9 +115,9 @@ def with_saving(plan: Plan, session: Session) -> Plan:
 def _closing_warnings(session: Session, closable: dict[str, bool]) -> Iterator[str]:
     if names := [name for name in closable if closable[name]]:
         effect = RETRIED if honour_closed_topics(session.cluster, session.deadline) else FAILED
-        yield f"writes to {listed(names)} are refused from the last save on, so that no record is lost: {effect}"
+        yield f"writes to {join_names(names)} are refused from the last save on, so that no record is lost: {effect}"
     if names := [name for name in closable if not closable[name]]:
-        yield f"stop the producers of {listed(names)}: this user may not set flush.ms to keep them out, so {_LOST}"
+        yield f"stop the producers of {join_names(names)}: this user may not set flush.ms to keep them out, so {_LOST}"
 
 
 def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) -> RunningAction:
@@ -220,7 +220,7 @@ def saved_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
     commands = [f"`{command_for(target, command)}`" for command in copies]
     if not commands:
         return "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
-    return f"restore the saved records into a new topic with {listed(commands)}"
+    return f"restore the saved records into a new topic with {join_names(commands)}"
 
 
 def with_restores(plan: Plan, session: Session) -> Plan:

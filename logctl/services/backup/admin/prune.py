@@ -13,7 +13,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
@@ -50,7 +50,7 @@ class PruneRequest(NamedTuple):
         points, damaged = store.points()
         ids, removed = {*damaged, *(point["id"] for point in points)}, set(self.points)
         if unknown := sorted(removed - ids):
-            raise NotFound(f"{store.url} has no point {listed(unknown)}", "`logctl backup list` shows the points")
+            raise NotFound(f"{store.url} has no point {join_names(unknown)}", "`logctl backup list` shows the points")
         try:
             if self.age_ms is not None:
                 remaining = [point for point in points if point["id"] not in removed]
@@ -99,9 +99,12 @@ def _loss_warnings(points: Sequence[Point], removed: Collection[str], lost: Sequ
     kept = {topic for point in points if point["id"] not in removed for topic in point["topics"].items()}
     earlier = [name for name in lost if (name, newest.get(name)) in kept]
     if latest := [name for name in lost if name not in earlier]:
-        yield f"the last backup of these topics is removed: {listed(latest, 20)}"
+        yield f"the last backup of these topics is removed: {join_names(latest, 20)}"
     if earlier:
-        yield f"these topics stay saved, but deleted topics of the same names lose their backups: {listed(earlier, 20)}"
+        yield (
+            f"these topics stay saved, but deleted topics of the same names lose their backups: "
+            f"{join_names(earlier, 20)}"
+        )
 
 
 def _runs_used_by(store: BackupStore, point_ids: Collection[str]) -> set[str]:
@@ -127,7 +130,9 @@ def remove_points(store: BackupStore, removed: set[str]) -> int:
     unneeded = _unneeded(store, ended_runs, ())
     store.objects.delete([entry.key for entry in unneeded])
     if left := sorted(removed & store.point_ids()):
-        raise OperationFailed(f"{store.url} still has the points {listed(left)}", "check the store's write protection")
+        raise OperationFailed(
+            f"{store.url} still has the points {join_names(left)}", "check the store's write protection"
+        )
     return sum(entry.size_bytes for entry in unneeded)
 
 

@@ -9,7 +9,7 @@ from operator import itemgetter
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
@@ -93,11 +93,11 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None,
         problem = f"the last complete point is {duration_text(last['age_ms'])} old" if last else "no complete point"
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     elif max_age_ms is not None and (overdue := overdue_topics(points, now_ms() - max_age_ms)):
-        problem = f"the last point of these topics is older than --max-age: {listed(overdue, 20)}"
+        problem = f"the last point of these topics is older than --max-age: {join_names(overdue, 20)}"
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     if max_age_ms is not None and (held := overdue_partitions(points, now_ms() - max_age_ms)):
         problem = (
-            f"open transactions have kept records of {listed(held, 20)} unsaved for longer than --max-age; "
+            f"open transactions have kept records of {join_names(held, 20)} unsaved for longer than --max-age; "
             "find them with `logctl txn list`"
         )
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))

@@ -13,7 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.client.positions import parse_time_ms
@@ -173,13 +173,15 @@ class RestoreRequest(NamedTuple):
         if self.topics:
             warnings += require_matches(self.topics, saved, "saved topic", "--topic", _LIST_HINT)
         elif absent := sorted(saved - existing):
-            warnings.append(f"restored only with --topic, because they did not exist at the time: {listed(absent, 10)}")
+            warnings.append(
+                f"restored only with --topic, because they did not exist at the time: {join_names(absent, 10)}"
+            )
         if unsaved := matching(sorted(existing - saved), self.topics or ["*"]):
-            warnings.append(f"these topics of the cluster are in no point: {listed(unsaved, 10)}")
+            warnings.append(f"these topics of the cluster are in no point: {join_names(unsaved, 10)}")
         names = sorted(matching(saved, self.topics) if self.topics else saved & existing)
         warnings += [entry.sentence for entry in checked_patterns(self.exclude, saved, "saved topic", "--exclude")]
         if excluded := matching(names, self.exclude):
-            warnings.append(f"left out by --exclude: {listed(excluded, 10)}")
+            warnings.append(f"left out by --exclude: {join_names(excluded, 10)}")
             if not (names := sorted(set(names).difference(excluded))):
                 raise NotFound("--exclude leaves no topic to restore", _LIST_HINT)
         if not names:
@@ -238,7 +240,7 @@ def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[s
     name, used = source["topic"], [point for point in points if point["id"] in (source["base"], source["following"])]
     for point in used:
         if problems := point["failures"] + point["warnings"]:
-            yield f"when point {point['id']} was made: {listed(problems, 5)}"
+            yield f"when point {point['id']} was made: {join_names(problems, 5)}"
     later = [point for point in points if point["id"] > used[-1]["id"]]
     successor = next((point["id"] for point in later if name in point["topics"]), None)
     if source["until_ms"] is None:

@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.system.folders import state_home
 from logctl.common.system.private_folders import make_private_folder
@@ -113,8 +113,8 @@ def _fitted(
         if is_source and states and (hidden := {number for number in newer if (name, number) not in referenced}):
             deleted |= hidden
             warnings.append(
-                f"subject {name} no longer has version {listed(sorted(hidden))}, which is imported as soft-deleted: "
-                "records can be decoded, and the subject's latest version stays"
+                f"subject {name} no longer has version {join_names(sorted(hidden))}, which is imported as "
+                f"soft-deleted: records can be decoded, and the subject's latest version stays"
             )
         if newer - deleted and (states or (is_source and existing)):
             warnings.append(

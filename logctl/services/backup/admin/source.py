@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
@@ -62,7 +62,7 @@ class BackupSource:
         self.excluded = matching(chosen, exclude)
         if self.excluded:
             chosen = sorted(set(chosen).difference(self.excluded))
-            self.left_out.append(f"{listed(self.excluded, 10)} (--exclude)")
+            self.left_out.append(f"{join_names(self.excluded, 10)} (--exclude)")
         settings = topic_settings(self._cluster, chosen, self._deadline)
         copies = MirrorCopies(session, [*snapshot.topics, *snapshot.failures], self.warnings)
         for name in chosen:

@@ -14,7 +14,7 @@ from logctl.services.connect.admin.status import RUNNING, Connector, read_connec
 
 
 @notes_only
-def of_connectors(plan: Plan, session: Session) -> Iterator[Consequence]:
+def connector_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the tasks that stop or restart, and what is copied again or never."""
     steps = [step for step in plan.steps if step.action in _ASSESSED]
     names = list(dict.fromkeys(step.arguments["name"] for step in steps))

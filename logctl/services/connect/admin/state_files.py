@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.documents import Value
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.hooks import StateFormat
@@ -86,8 +86,9 @@ def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -
         config = {key: value for key, value in connector.masked.items() if key != "name"}
         if masked := [key for key, value in config.items() if HIDDEN in value]:
             exported.left_out.append(
-                f"the secrets of connector {name} are not exported: {listed(masked, 10)}; applying the file keeps the "
-                "connector's current secrets; to create the connector from the file, add references such as env:NAME"
+                f"the secrets of connector {name} are not exported: {join_names(masked, 10)}; applying the file "
+                f"keeps the connector's current secrets; to create the connector from the file, add references "
+                f"such as env:NAME"
             )
         documents.append({"name": name, "state": connector.target_state, "config": with_nulls(config, connector.nulls)})
     return {"connectors": documents}

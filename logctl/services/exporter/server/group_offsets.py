@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
-from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
+from logctl.admin.groups.groups import GroupSelection, select_groups, unknown_group
 from logctl.admin.groups.lag_figures import GroupLag
 from logctl.admin.groups.lag_reading import consumer_lag, describe_listed, owners_of
 from logctl.admin.groups.share_lag import share_lag
@@ -40,12 +40,12 @@ class GroupCommits(NamedTuple):
 def read_commits(cluster: Cluster, names: NameFilter, deadline: Deadline) -> GroupCommits:
     """Raises when no broker lists its groups."""
     coordinators = Coordinators(cluster)
-    listed, failures = meant(coordinators, GroupSelection(), deadline)
+    listed, failures = select_groups(coordinators, GroupSelection(), deadline)
     wanted = {name: group for name, group in listed.items() if names.accepts(name)}
     described = describe_listed(coordinators, wanted, deadline)
     failures.update(described.failures)
     if described.unknown:  # deleted since the listing, which is no failure, or of a type that cannot be described
-        again, _ = meant(coordinators, GroupSelection(), deadline)
+        again, _ = select_groups(coordinators, GroupSelection(), deadline)
         existing = {name: group for name, group in again.items() if group is not None}
         failures.update((name, unknown_group(name, existing)) for name in described.unknown if name in existing)
     groups = described.groups

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.services.mirror.admin.account_listing import AccountCounts, AccountSummary, ListedAccount, ListedAccountItem
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
@@ -106,7 +106,7 @@ def named_items(items: Sequence[AccountItem], shown: int = _SHOWN_NAMES) -> str:
     for kind in AccountKind:
         if names := [item.name for item in items if item.kind is kind]:
             limit = min(shown, _SHOWN_ACLS) if kind is AccountKind.ACL else shown
-            phrases.append(f"{_NOUNS[kind]}{'s' * (len(names) > 1)} {listed(names, limit)}")
+            phrases.append(f"{_NOUNS[kind]}{'s' * (len(names) > 1)} {join_names(names, limit)}")
     return " and ".join(phrases)
 
 
@@ -282,7 +282,7 @@ def _item_line(label: str, sentence: str, items: Sequence[AccountItem]) -> str:
     topics = sorted({topic for item in items for topic in item.uncopied_topics})
     if items[0].deleted_records and items[0].reason is None and items[0].kind is AccountKind.TOPIC:
         label += f", {deleted_records(items)}"
-    return f"{label}: {named_items(items)}: {sentence}" + (f" (not copied: {listed(topics, 5)})" if topics else "")
+    return f"{label}: {named_items(items)}: {sentence}" + (f" (not copied: {join_names(topics, 5)})" if topics else "")
 
 
 # -- JSON --------------------------------------------------------------------------------------------------------------

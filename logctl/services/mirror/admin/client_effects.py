@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
@@ -37,7 +37,7 @@ _ROUNDS: Final = 16
 _TOPICS_NAMED: Final = 5
 
 
-def of_failover(plan: Plan, session: Session) -> Iterator[Consequence]:
+def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the effects on the clients that a failover sends to the target."""
     for step in plan.steps:
         if step.action == "mirror.move_groups":
@@ -117,7 +117,7 @@ def _by_size(counts: Mapping[str, int]) -> dict[str, int]:
 
 
 def _topics_text(topics: Collection[str]) -> str:
-    return f"topic{'s' * (len(topics) > 1)} {listed(topics, _TOPICS_NAMED)}"
+    return f"topic{'s' * (len(topics) > 1)} {join_names(topics, _TOPICS_NAMED)}"
 
 
 # -- aborted records ---------------------------------------------------------------------------------------------------

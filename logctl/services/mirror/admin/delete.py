@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups import changes as group_changes
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.topics import changes as topic_changes
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -108,7 +108,7 @@ def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
 def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
     if instances := running_instances(cluster, name, deadline):
         raise OperationFailed(
-            f"cannot delete mirror {name} while its instances run: {listed(instances)}",
+            f"cannot delete mirror {name} while its instances run: {join_names(instances)}",
             "stop every `logctl mirror run` of this mirror; a killed instance counts as running until its session "
             "has expired",
         )

@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.client.admin.group_states import has_members, listed_groups
 from logctl.client.admin.log_dirs import describe_log_dirs
@@ -308,10 +308,10 @@ def dry_run_lines(view: View) -> Iterator[str]:
     yield from _shared_lines(rows, "set at failover", lambda row: [f"{n}={v}" for n, v in row["held_back"].items()])
     yield from _shared_lines(rows, "not set", lambda row: [f"{n}, {reason}" for n, reason in row["left_out"].items()])
     if facts["adopted_topics"]:
-        yield f"existing target topics that the mirror takes over: {listed(facts['adopted_topics'], _SHOWN)}"
-    yield f"groups: {listed(facts['groups'], _SHOWN) or 'none'}"
+        yield f"existing target topics that the mirror takes over: {join_names(facts['adopted_topics'], _SHOWN)}"
+    yield f"groups: {join_names(facts['groups'], _SHOWN) or 'none'}"
     if facts["active_groups"]:
-        active = listed(facts["active_groups"], _SHOWN)
+        active = join_names(facts["active_groups"], _SHOWN)
         yield f"groups whose offsets are not copied, because they have members on the target cluster: {active}"
     if acls := facts["acls"]:
         for label, key in (("add ACL", "add"), ("delete ACL", "delete"), ("add ACL at failover", "held_back")):
@@ -319,7 +319,7 @@ def dry_run_lines(view: View) -> Iterator[str]:
         deferred = f"{len(acls['held_back'])} to add at failover"
         yield f"ACLs: {len(acls['add'])} to add, {len(acls['delete'])} to delete, {deferred}"
     if schemas := facts["schemas"]:
-        missing = listed(schemas["add"], _SHOWN) or "none"
+        missing = join_names(schemas["add"], _SHOWN) or "none"
         subjects = counted(schemas["subjects"], "subject")
         yield f"schemas: {subjects}; versions to add to the target registry: {missing}"
         if reserved := schemas["reserved_ids"]:
@@ -339,7 +339,7 @@ def _shared_lines(
     for row in rows:
         for text in texts(row):
             topics.setdefault(text, []).append(row["topic"])
-    return (f"{label}: {text} ({listed(names)})" for text, names in sorted(topics.items()))
+    return (f"{label}: {text} ({join_names(names)})" for text, names in sorted(topics.items()))
 
 
 def _total(rows: Sequence[Mapping[str, Any]], mirror: str) -> str:

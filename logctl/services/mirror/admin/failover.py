@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
@@ -199,7 +199,7 @@ def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> N
     for failure in groups.failures.values():
         raise failure
     if active := sorted({one.group for one in (*groups.translations, *groups.unstarted) if one.is_active_on_source}):
-        subject = f"group {active[0]} has" if len(active) == 1 else f"groups {listed(active, 10)} have"
+        subject = f"group {active[0]} has" if len(active) == 1 else f"groups {join_names(active, 10)} have"
         raise FailoverRefused(
             f"cannot fail over mirror {name}: {subject} members on the source cluster",
             "stop the consumers on the source cluster first, "

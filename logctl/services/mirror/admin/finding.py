@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import FrontEnd, Session, session_with
 from logctl.admin.contexts.target import mirror_side, resolve_connection
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -63,11 +63,11 @@ def mirror_name(session: Session, name: str | None) -> str:
         )
     if name is None and len(names) > 1:
         raise UsageError(
-            f"no mirror was named, and this cluster is the target of several mirrors: {listed(names, 10)}",
+            f"no mirror was named, and this cluster is the target of several mirrors: {join_names(names, 10)}",
             "name one mirror",
         )
     if name is not None and name not in names:
-        hint = f"choose one of these mirrors: {listed(names, 10)}"
+        hint = f"choose one of these mirrors: {join_names(names, 10)}"
         raise NotFound(f"mirror {name} does not exist on this cluster", hint)
     return name or names[0]
 

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator, Mapping
 from logctl.admin.changes.operation import Plan
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.configs import SET, Entity, alter_configs
 from logctl.client.admin.group_kinds import SHARE, STREAMS
@@ -126,13 +126,13 @@ def share_warnings(entries: Collection[GroupTranslation], settings: Mapping[str,
         unread = [entry for entry in partitions if entry.source_offset < 0]
         if tried := [place_text(entry.target_partition) for entry in unread if entry.target is not None]:
             yield (
-                f"share group {group} has a start offset for {listed(sorted(tried))} only on the target cluster, and "
-                "continues from there; to discard that offset, delete the group there before the failover"
+                f"share group {group} has a start offset for {join_names(sorted(tried))} only on the target "
+                f"cluster, and continues from there; to discard that offset, delete the group there before the failover"
             )
         if unstarted := [place_text(entry.target_partition) for entry in unread if entry.target is None]:
             reset = settings[group].get("share.auto.offset.reset", "latest")
             yield (
-                f"share group {group} has no start offset for {listed(sorted(unstarted))}, so it starts there by "
+                f"share group {group} has no start offset for {join_names(sorted(unstarted))}, so it starts there by "
                 f"share.auto.offset.reset={reset}"
             )
     configured = {group for group, values in settings.items() if any(name.startswith("share.") for name in values)}

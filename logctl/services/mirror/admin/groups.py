@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_states import group_states
 from logctl.client.admin.offsets import fetch_offsets, pending_offsets
@@ -47,7 +47,7 @@ def mirror_groups(
         report_listed(patterns, (one.group for one in plan.translations), f"group of mirror {mirror.name}", warn)
     if patterns and not chosen and not plan.failures:
         hint = "a mirror lists a group once the group has committed an offset in a mirrored topic on the source cluster"
-        raise OperationFailed(f"no group of mirror {mirror.name} matches {listed(patterns)}", hint)
+        raise OperationFailed(f"no group of mirror {mirror.name} matches {join_names(patterns)}", hint)
     view = MIRROR_GROUPS.view([_listed(mirror.name, one) for one in chosen], plan.failures)
     return view._replace(empty="no group has offsets in the mirrored topics")
 
@@ -103,7 +103,7 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
     """A sentence for each reason why the group does not continue at exactly its record."""
 
     def labels(partitions: Iterable[GroupTranslation]) -> str:
-        return listed(place_text(one.target_partition) for one in partitions)
+        return join_names(place_text(one.target_partition) for one in partitions)
 
     not_copied = f"the offsets of group {group} are not copied"
     if obstacle := next((one.obstacle for one in translations if one.obstacle), None):

@@ -18,7 +18,7 @@ from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.services import START_MS, starting_finding
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import Deadline, now_ms
@@ -166,7 +166,7 @@ def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
             stops.setdefault((topic, status.stop.cause.value), {})[number] = status.stop
     for (topic, _), by_number in stops.items():
         first = next(iter(by_number.values()))
-        where = f"{topic} ({'partition' if len(by_number) == 1 else 'partitions'} {listed(by_number)})"
+        where = f"{topic} ({'partition' if len(by_number) == 1 else 'partitions'} {join_names(by_number)})"
         accepted = all(is_accepted(control, (topic, number), stop) for number, stop in by_number.items())
         can_resume = not accepted and (first.resumed is not None or first.cause is StopCause.SOURCE_RECREATED)
         sentence = f"copying has stopped in topic {where}: {first.problem}"
@@ -238,7 +238,7 @@ def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mappi
             findings.append(_finding(name, sentence, hint, MirrorCode.NEAR_RETENTION))
     if late := sorted((topic for topic in delays_ms if delays_ms[topic] >= _BEHIND_MS), key=lambda t: -delays_ms[t]):
         age = duration_text(delays_ms[late[0]])
-        sentence = f"the oldest uncopied record is {age} old; {counted(len(late), 'topic')} behind: {listed(late)}"
+        sentence = f"the oldest uncopied record is {age} old; {counted(len(late), 'topic')} behind: {join_names(late)}"
         hint = "if the mirror's lag grows, raise --rate of `logctl mirror run`, or start another mirror instance"
         findings.append(_finding(name, sentence, hint, MirrorCode.BEHIND))
     return findings

@@ -13,7 +13,7 @@ from logctl.admin.changes.snapshot import merged, observe
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.effects import ENFORCED_BEFORE
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -95,10 +95,10 @@ def not_followed(
             raise AccessDenied(f"cannot compare the settings of the mirrored topics: {stop.problem}", hint)
     copies = {name: topic for name, topic in plan.topics.items() if not topic.has_other_records}
     topics = [name for name, topic in copies.items() if not topic.is_followed(plan.stored.get(name))]
-    changed = [f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"] if topics else []
+    changed = [f"{'topic' if len(topics) == 1 else 'topics'} {join_names(topics)}"] if topics else []
     if definition.copies_acls:
         acls = plan_acls(source, target, plan, control, deadline, as_last_narrowed=True)
-        changed += [f"the ACLs ({listed(map(rule_of, acls.outdated))})"] if acls.outdated else []
+        changed += [f"the ACLs ({join_names(map(rule_of, acls.outdated))})"] if acls.outdated else []
     return f"the mirror has not copied the latest changes of {' and '.join(changed)}" if changed else ""
 
 
@@ -124,12 +124,12 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
         patterns = [f"{rule_of(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
         warnings.append(
             "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on the "
-            f"target: {listed(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
+            f"target: {join_names(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
             "`logctl acl grant` on the target"
         )
     if opened := _opened_topics(target, mirror, deadline):
         warnings.append(
-            f"the added ACLs also cover these topics of the target, which are no copies: {listed(opened, 10)}; to "
+            f"the added ACLs also cover these topics of the target, which are no copies: {join_names(opened, 10)}; to "
             "narrow the ACLs, run the mirror again before the failover, as a user who may describe these topics"
         )
     if doubtful := possible_substitutes(control):
@@ -161,7 +161,7 @@ def _opened_topics(target: Cluster, mirror: FoundMirror, deadline: Deadline) -> 
 
 
 def _named(acls: Iterable[AccessControlEntry]) -> str:
-    return listed(map(rule_of, acls), _MAX_NAMED_ACLS)
+    return join_names(map(rule_of, acls), _MAX_NAMED_ACLS)
 
 
 def planned_operations(session: Session, operations: Sequence[Operation]) -> list[Plan]:
@@ -174,7 +174,7 @@ def planned_operations(session: Session, operations: Sequence[Operation]) -> lis
 
 def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) -> list[Plan]:
     """One step for all topics that get the same settings. The mirror has applied the retention all along, so that step
-    is no lowering of a limit; `of_released_retention` reports what the brokers then delete."""
+    is no lowering of a limit; `released_retention_consequences` reports what the brokers then delete."""
     alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
     for topic, settings in by_topic.items():
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
@@ -187,7 +187,7 @@ def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) 
 
 def _release_step(plan: Plan) -> Step:
     topics = [change.resource.name for change in plan.changes]
-    named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+    named = f"{'topic' if len(topics) == 1 else 'topics'} {join_names(topics)}"
     sentence = f"apply to {named} on the target cluster the source topic settings that the mirror has held back"
     return plan.steps[0]._replace(sentence=sentence, arguments={**plan.steps[0].arguments, ENFORCED_BEFORE: True})
 

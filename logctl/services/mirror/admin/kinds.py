@@ -9,9 +9,9 @@ from logctl.services.mirror.admin.delete import delete_mirror
 from logctl.services.mirror.admin.left_behind import record_decision
 from logctl.services.mirror.admin.resume import accept_stops
 from logctl.services.mirror.admin.retention_effects import (
-    of_accepted_settings,
-    of_deleted_mirror,
-    of_released_retention,
+    accepted_setting_consequences,
+    deleted_mirror_consequences,
+    released_retention_consequences,
 )
 from logctl.services.mirror.admin.setting_decisions import decide_settings
 from logctl.services.mirror.admin.states import observe_failovers, observe_mirrors
@@ -20,7 +20,7 @@ MIRROR_KIND: Final = ResourceKind(
     "mirror",
     actions=(stop_mirror, move_groups, complete_mirror, record_decision, accept_stops, decide_settings, delete_mirror),
     observe=observe_mirrors,
-    consequences=(of_accepted_settings, of_released_retention, of_deleted_mirror),
+    consequences=(accepted_setting_consequences, released_retention_consequences, deleted_mirror_consequences),
     shown_by="mirror list",
     previews_states=False,
     names_plan=True,
@@ -28,7 +28,7 @@ MIRROR_KIND: Final = ResourceKind(
 MIRROR_FAILOVER_KIND: Final = ResourceKind(
     "mirror-failover",
     observe=observe_failovers,
-    consequences=(client_effects.of_failover, streams_applications.of_failover),
+    consequences=(client_effects.failover_consequences, streams_applications.failover_consequences),
     shown_by="mirror list",
     previews_states=False,
     name_ends_at="/",

@@ -10,7 +10,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import now_ms
 from logctl.client.names import or_near
 from logctl.common.errors import OperationFailed, UsageError
@@ -93,7 +93,9 @@ def _nothing_to_leave(kind: AccountKind, name: str, item: AccountItem | None, na
             "to `logctl mirror run`",
         )
     message = or_near(f"--leave {kind}:{name} matches no {kind} that is selected and left behind", [name], names)
-    return OperationFailed(message, f"these {kind}s can be left: {listed(names, 10)}" if names else "remove the option")
+    return OperationFailed(
+        message, f"these {kind}s can be left: {join_names(names, 10)}" if names else "remove the option"
+    )
 
 
 def refuse_undecided(
@@ -210,7 +212,7 @@ def decision_plan(name: str, left: Collection[ItemKey]) -> Plan:
     """The plan of --leave for a mirror that has stopped for good, such as a mirror of an earlier release."""
     labels = leave_labels(left)
     resources = tuple(left_resource(name, label) for label in labels)
-    sentence = f"record the decision to leave {listed(labels, 10)} on the source cluster"
+    sentence = f"record the decision to leave {join_names(labels, 10)} on the source cluster"
     step = Step(record_decision.name, sentence, LeaveArguments(mirror=name, left=labels), about=resources)
     changes = tuple(Change(resource, None, {}) for resource in resources)
     return Plan("", changes, (step,) if labels else (), wants=SnapshotRequest(resources=resources))

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.records.schemas import compile_codec
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms
@@ -109,7 +109,7 @@ class UnresolvedIds(NamedTuple):
 
 
 def _ids_text(ids: Collection[int]) -> str:
-    return f"schema id{'s' * (len(ids) > 1)} {listed(map(str, sorted(ids)), _SHOWN)}"
+    return f"schema id{'s' * (len(ids) > 1)} {join_names(map(str, sorted(ids)), _SHOWN)}"
 
 
 class _RegistryIds:
@@ -254,7 +254,7 @@ def _without_source(session: Session, topics: Collection[str]) -> list[str]:
 
 
 def _newest_records(topics: Collection[str]) -> str:
-    names = f"topic{'s' * (len(topics) > 1)} {listed(sorted(topics), _SHOWN)}"
+    names = f"topic{'s' * (len(topics) > 1)} {join_names(sorted(topics), _SHOWN)}"
     return f"some of the newest records of {names}"
 
 

@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.retention import deletion_by_limits
 from logctl.admin.groups.unread_records import GroupPositions
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import HELD_RETENTION, topic_settings
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import now_ms
@@ -38,7 +38,7 @@ from logctl.services.mirror.model.topic_settings import (
 _TOPICS_ASSESSED: Final = 10
 
 
-def of_accepted_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+def accepted_setting_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what each copy loses by the source's values."""
     for step in (step for step in plan.steps if step.action == "mirror.decide"):
         accepted: dict[tuple[str, str], dict[str, str]] = {}
@@ -57,7 +57,7 @@ def of_accepted_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
                 values = effective_values(present.values, stored[topic].held_back)
                 yield from _losses(session, copy, values, accepted[topic, copy], positions)
         if rest := [copy for _, copy in list(accepted)[_TOPICS_ASSESSED:]]:
-            yield unknown(f"what the settings delete of {listed(rest)} was not estimated", topics=rest)
+            yield unknown(f"what the settings delete of {join_names(rest)} was not estimated", topics=rest)
 
 
 def _losses(
@@ -100,7 +100,7 @@ def _held(session: Session, topics: list[str]) -> dict[TopicPartition, Range]:
     return ranges(session.cluster, partitions, True, session.deadline)
 
 
-def of_released_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+def released_retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what the brokers delete once the copies have their real retention, and that other records stay longer."""
     retentions_ms = {
         resource.name: int(after["configs"][RETENTION_MS])
@@ -158,7 +158,7 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
     for (topic, _), (first, end) in sorted(spans.items()):
         by_topic[topic] = by_topic.get(topic, 0) + end - first
     records, unread = sum(by_topic.values()), GroupPositions(session, by_topic).unread(spans)
-    named = listed(f"{topic} ({count:,})" for topic, count in by_topic.items())
+    named = join_names(f"{topic} ({count:,})" for topic, count in by_topic.items())
     message = (
         f"with the held-back {RETENTION_MS}, the target deletes up to {counted(records, 'expired record')}"
         f"{' that the source still has' * is_compared}, in {named}; {unread.text}"
@@ -169,7 +169,7 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
     return Consequence("copies-expire", severity, message, fields, advice)
 
 
-def of_deleted_mirror(plan: Plan, session: Session) -> Iterator[Consequence]:
+def deleted_mirror_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the settings and ACLs that stay held back for good."""
     for step in (step for step in plan.steps if step.action == "mirror.delete"):
         try:
@@ -197,16 +197,18 @@ def _left_held_back(plan: Plan, session: Session, arguments: Mapping[str, Any]) 
         if stamps := {name: value for name, value in left.items() if not name.endswith(RETENTION_MS)}:
             timestamps[topic] = stamps
     if unlimited:
-        message = f"{counted(len(unlimited), 'copied topic')} will never delete records by age: {listed(unlimited, 10)}"
+        message = (
+            f"{counted(len(unlimited), 'copied topic')} will never delete records by age: {join_names(unlimited, 10)}"
+        )
         yield warning("retention-held-back", message, "--apply retention sets the source's value", topics=unlimited)
     if timestamps:
         values = sorted({f"{name}={value}" for stamps in timestamps.values() for name, value in stamps.items()})
         message = (
-            f"the copies keep CreateTime and accept any timestamp: the source's {listed(values, 5)} of "
-            f"{listed(timestamps)} will not be applied"
+            f"the copies keep CreateTime and accept any timestamp: the source's {join_names(values, 5)} of "
+            f"{join_names(timestamps)} will not be applied"
         )
         yield warning("settings-held-back", message, "--apply all applies these settings", settings=timestamps)
     if arguments.get("apply") != "all" and (acls := held_back_acls(cluster, control.definition, deadline)):
         rules = [str(rule_of(entry)) for entry in acls]
-        message = f"the target does not get {counted(len(rules), 'ACL')} of the source: {listed(rules, 10)}"
+        message = f"the target does not get {counted(len(rules), 'ACL')} of the source: {join_names(rules, 10)}"
         yield warning("acls-held-back", message, "--apply all grants them", acls=rules)

@@ -11,7 +11,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.configs import TopicSettings, topic_settings
 from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
@@ -66,8 +66,9 @@ class SettingChoice(NamedTuple):
                 changes.append(Change(_resource(mirror.name, topic, name), _states(memory)[name], after))
         for name in sorted({*self.follow, *self.keep} - known):
             raise OperationFailed(
-                f"{name} of {listed(topics)} is neither an operator's setting nor a change that waits for a decision",
-                f"name one of these settings: {listed(sorted(known), 10)}"
+                f"{name} of {join_names(topics)} is neither an operator's setting nor a change that waits for a "
+                f"decision",
+                f"name one of these settings: {join_names(sorted(known), 10)}"
                 if known
                 else "`logctl mirror status` shows such settings; `logctl config set` on the target makes one your own",
             )

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference, missing_delete_warnings
 from logctl.services.mirror.model.selection import is_selected
@@ -84,7 +84,7 @@ def _retention_lines(control: MirrorControl, memories: Mapping[str, CopySettings
     for topic in memories:
         if retention_ms := stored[topic].held_back.get(RETENTION_MS):
             held[topic] = f"{topic} ({duration_text(int(retention_ms))})"
-    lines = [f"retention that the mirror applies to the copies: {listed(held.values())}"] if held else []
+    lines = [f"retention that the mirror applies to the copies: {join_names(held.values())}"] if held else []
     copies = [control.definition.target_topic(topic) for topic, memory in memories.items() if memory.lacks_delete]
     return lines + [f"warning: {warning}" for warning in missing_delete_warnings(copies)]
 
@@ -123,4 +123,4 @@ def _values(differences: Mapping[str, SettingDifference], side: str) -> str:
 
 
 def _named(topics: list[str]) -> str:
-    return f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+    return f"{'topic' if len(topics) == 1 else 'topics'} {join_names(topics)}"

@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -365,7 +365,7 @@ def mirror_status(
         report_listed(patterns, topics, "mirrored topic", session.front_end.warn if items else lambda sentence: None)
     if patterns and not items and not errors:
         hint = "use the names that the topics have on the source cluster"
-        raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", hint)
+        raise OperationFailed(f"no mirrored topic matches {join_names(patterns)}", hint)
     view = MIRROR_STATUS.view(items, errors, accounts=accounts)
     no_mirror = "this cluster is not the target of any mirror; select another cluster with --to"
     empty = "no topic is mirrored" if names else no_mirror
@@ -382,7 +382,7 @@ def _notes(
     if failed_over_ms is not None:
         state = f"failed over at {time_text(failed_over_ms)}"
     present = [row for row in _with_source(rows) if row["topic"] not in figures.deleted_topics]
-    scope = f"for --topic {listed(patterns)} only, " if patterns else ""
+    scope = f"for --topic {join_names(patterns)} only, " if patterns else ""
     items = (
         item for item in account.items if item.kind is not AccountKind.TOPIC or matches(item.name, patterns or ("*",))
     )

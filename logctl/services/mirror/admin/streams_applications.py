@@ -14,7 +14,7 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.streams_ownership import GroupEvidence, Ownership, role_of
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.admin.group_states import group_states
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -39,7 +39,7 @@ def is_stream_time(metadata: str) -> bool:
     return len(decoded) >= _STREAM_TIME_END and decoded[0] in _METADATA_VERSIONS and decoded[1] in (0, 255)
 
 
-def of_failover(plan: Plan, session: Session) -> Iterator[Consequence]:
+def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what the applications among the moved groups need, and what the mirror has left out of them."""
     for arguments in (step.arguments for step in plan.steps if step.action == "mirror.move_groups"):
         _, definition, control = read_mirror(session.cluster, arguments["mirror"], session.deadline)
@@ -57,7 +57,7 @@ def of_failover(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 def _of_moved(names: list[str], definition: MirrorDefinition, *, is_source_lost: bool) -> Iterator[Consequence]:
-    subject = f"Kafka Streams application{'s' * (len(names) > 1)} {listed(names, _NAMED_APPLICATIONS)}"
+    subject = f"Kafka Streams application{'s' * (len(names) > 1)} {join_names(names, _NAMED_APPLICATIONS)}"
     yield warning(
         "streams-local-state",
         f"{subject}: the local state holds offsets of the source cluster, and can give wrong results on the target",
@@ -102,8 +102,8 @@ def _of_selection(
         if missing and group in names:
             yield warning(
                 "streams-topics-left-out",
-                f"Kafka Streams application {group} moves without {listed(missing, 10)}, so it continues without the "
-                "state and the pending records in these topics",
+                f"Kafka Streams application {group} moves without {join_names(missing, 10)}, so it continues "
+                f"without the state and the pending records in these topics",
                 f"first run the mirror with topics that include '{group}-*'",
                 applications=[group],
                 topics=missing,

@@ -10,12 +10,12 @@ from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.mirror.model.names import mirror_names
 
 
-def of_trimmed_copies(plan: Plan, session: Session) -> Iterator[Consequence]:
+def trimmed_copy_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each active mirror whose copies the plan trims."""
     topics = {topic for step in plan.steps for topic in step.trimmed_topics}
     cluster, deadline = session.cluster, session.deadline
@@ -28,9 +28,11 @@ def of_trimmed_copies(plan: Plan, session: Session) -> Iterator[Consequence]:
             if control.definition is None or control.phase.is_failed_over:
                 continue
             if copies := sorted(topics.intersection(map(control.definition.target_topic, stored_topics(control)))):
-                subject = f"topic {copies[0]} is a copy" if len(copies) == 1 else f"topics {listed(copies)} are copies"
+                subject = (
+                    f"topic {copies[0]} is a copy" if len(copies) == 1 else f"topics {join_names(copies)} are copies"
+                )
                 message = f"{subject} of mirror {name}, which does not copy deleted records again"
                 yield warning("mirror-copy-trimmed", message, mirror=name, topics=copies)
 
 
-ADDED_CONSEQUENCES: Final = AddedConsequences(of_trimmed_copies)
+ADDED_CONSEQUENCES: Final = AddedConsequences(trimmed_copy_consequences)

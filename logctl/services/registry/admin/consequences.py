@@ -9,7 +9,7 @@ from logctl.admin.changes.consequence import Consequence, note, notes_only, warn
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, MODE, guarantees, settings_resource
 from logctl.services.registry.admin.subjects import LIVE
@@ -23,7 +23,7 @@ _GUARANTEES: Final = {
 
 
 @notes_only
-def of_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+def setting_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the checks that a weaker compatibility level drops, and the producers that a mode stops."""
     before = {change.resource: change.before or {} for change in plan.changes}
     defaults = observe(session, SnapshotRequest(resources=(GLOBAL,))).states.get(GLOBAL) or {}
@@ -44,7 +44,7 @@ def of_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield note("registration-refused", message, subject=subject, mode=new)
 
 
-def of_overridden_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+def overridden_setting_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the subjects whose own mode or level defeats a global change: they still accept what the change refuses."""
     for step in plan.steps:
         kind, _, setting = step.action.partition(".")
@@ -61,7 +61,9 @@ def of_overridden_settings(plan: Plan, session: Session) -> Iterator[Consequence
         else:
             continue
         if names:
-            message = f"the global {setting} does not apply to {counted(len(names), 'subject')} ({listed(names, 10)})"
+            message = (
+                f"the global {setting} does not apply to {counted(len(names), 'subject')} ({join_names(names, 10)})"
+            )
             advice = f"let subjects follow it with `logctl schema {setting} default SUBJECT...`"
             advice += ", or use the mode READONLY_OVERRIDE" * (value == "READONLY")
             report = warning if setting == MODE else note
@@ -69,7 +71,7 @@ def of_overridden_settings(plan: Plan, session: Session) -> Iterator[Consequence
 
 
 @notes_only
-def of_deleted_versions(plan: Plan, session: Session) -> Iterator[Consequence]:
+def deleted_version_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a soft deletion means; the step of a permanent deletion states its own loss."""
     for resource, before, after in plan.changes:
         old, new = ((state or {}).get("versions", {}) for state in (before, after))

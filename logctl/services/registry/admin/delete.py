@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.schemas.registry_client import (
     IMPORT,
@@ -101,7 +101,7 @@ class DeleteSchemas(NamedTuple):
             self._planned(snapshot, subject, chosen[subject], usage["ids"].get(subject, {})) for subject in order
         ]
         changes, steps = tuple(change for change, _ in planned), tuple(step for _, step in planned)
-        title = f"{'permanently delete' if self.permanent else 'soft-delete'} {self._named(listed(chosen))}"
+        title = f"{'permanently delete' if self.permanent else 'soft-delete'} {self._named(join_names(chosen))}"
         return Plan(
             title, changes, steps, notes, wants=SnapshotRequest(resources=tuple(change.resource for change in changes))
         )
@@ -113,7 +113,7 @@ class DeleteSchemas(NamedTuple):
         state = observed(snapshot, Resource(SUBJECT, subject))
         stored = [version for version in state["stored"] if self.version in (None, version)]
         if not stored and not self.if_exists:
-            hint = f"the subject's versions are {listed(state['stored'], 20)}" if state["stored"] else ""
+            hint = f"the subject's versions are {join_names(state['stored'], 20)}" if state["stored"] else ""
             raise NotFound(
                 f"{self._named(subject)} does not exist", hint or "add --if-exists to skip subjects that do not exist"
             )
@@ -134,7 +134,7 @@ class DeleteSchemas(NamedTuple):
         other = settings.get(OTHER_CONFIG, {}) if is_last else {}
         own = [f"{name} {settings[name]}" for name in (COMPATIBILITY, MODE) if settings.get(name)]
         own_text = " and ".join([*own, *(f"setting {name}" for name in settings.get(OTHER_CONFIG, ()))])
-        named = self._named(subject) + (f" (versions {listed(versions, 10)})" if self.version is None else "")
+        named = self._named(subject) + (f" (versions {join_names(versions, 10)})" if self.version is None else "")
         arguments: VersionsArguments = {
             "subject": subject,
             "ids": {str(version): ids.get(str(version)) for version in versions},
@@ -172,7 +172,7 @@ def _deletion_order(chosen: Mapping[str, list[int]], referrers: Iterable[list[An
         elif referrer != subject:
             order.add(subject, referrer)
     if remaining:
-        reasons = [f"{target} is referenced by {listed(names, 20)}" for target, names in remaining.items()]
+        reasons = [f"{target} is referenced by {join_names(names, 20)}" for target, names in remaining.items()]
         hint = (
             "first delete the schema versions that refer to the schemas to be deleted; "
             "if you use --permanent, delete the referring versions permanently too"
@@ -181,7 +181,7 @@ def _deletion_order(chosen: Mapping[str, list[int]], referrers: Iterable[list[An
     try:
         return list(order.static_order())
     except CycleError as error:
-        message = f"the subjects {listed(dict.fromkeys(error.args[1]))} refer to each other"
+        message = f"the subjects {join_names(dict.fromkeys(error.args[1]))} refer to each other"
         raise OperationFailed(
             message, "delete the subjects' versions one by one with --version, the newest first"
         ) from None
@@ -303,7 +303,7 @@ def restore_subject(session: Session, arguments: RestoreVersionsArguments, dry: 
 
 
 def _versions_text(versions: Collection[int]) -> str:
-    return f"version{'s' * (len(versions) > 1)} {listed(versions, 10)}"
+    return f"version{'s' * (len(versions) > 1)} {join_names(versions, 10)}"
 
 
 SCHEMA_USAGE_KIND: Final = ResourceKind("schema-usage", observe=observe_usage, service="registry")

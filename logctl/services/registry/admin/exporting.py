@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.common.patterns import matching, report_listed
 from logctl.schemas.registry_client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, context_of
@@ -29,7 +29,7 @@ def read_registry(
     names = matching(existing, patterns) if patterns else list(existing)
     report_listed(patterns, existing, "subject", warn if names else lambda sentence: None)
     if patterns and not names:
-        raise OperationFailed(f"no subject matches {listed(patterns)}", "`logctl schema list` shows the subjects")
+        raise OperationFailed(f"no subject matches {join_names(patterns)}", "`logctl schema list` shows the subjects")
     known, queued = prefetched(registry, report, deleted=True), set(names)
     subjects, unexported = [], dict[str, list[str]]()
     for name in names:  # grows by referenced subjects
@@ -45,7 +45,7 @@ def read_registry(
             if name in queued and alias not in queued:
                 unexported.setdefault("alias", []).append(f"subject {alias}")
     for setting, owners in unexported.items():
-        warn(f"the export leaves out the schema registry setting {setting}, which is set for {listed(owners)}")
+        warn(f"the export leaves out the schema registry setting {setting}, which is set for {join_names(owners)}")
     contexts = {context_of(subject.name) for subject in subjects if subject.versions} or {""}
     ids = highest_ids(registry, contexts if patterns else {"", *contexts})
     if contexts - ids.keys():

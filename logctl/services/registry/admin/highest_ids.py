@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import (
     RegisteredVersion,
@@ -63,7 +63,7 @@ def plan_reservation(
         exported[context_of(entry.subject)] = max(entry.id, exported.get(context_of(entry.subject), 0))
     present, warnings = highest_ids(registry, {*exported, *export.highest_ids}), []
     if reused := [entry for entry in unassigned if entry.id <= present.get(context_of(entry.subject), -1)]:
-        named = listed(f"{entry.id} ({entry.subject}:{entry.version})" for entry in reused)
+        named = join_names(f"{entry.id} ({entry.subject}:{entry.version})" for entry in reused)
         warnings.append(
             f"the import uses schema id {named}, which the registry has passed already; if a permanently deleted "
             "schema had such an id there, its records will be decoded with the imported schema"
@@ -107,7 +107,7 @@ def _obstacle(registry: SchemaRegistryClient, contexts: Iterable[str]) -> str | 
 
 def ids_text(ids: Mapping[str, int]) -> str:
     """'100,001', or '100,001, 200,001 in context :.team:'."""
-    return listed(f"{ids[context]:,}" + (context and f" in context {context}") for context in sorted(ids))
+    return join_names(f"{ids[context]:,}" + (context and f" in context {context}") for context in sorted(ids))
 
 
 def raise_highest_id(registry: SchemaRegistryClient, context: str, schema_id: int) -> None:

@@ -14,7 +14,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotR
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import (
@@ -270,7 +270,8 @@ class ImportSchemas(NamedTuple):
         folder = export_path(self.directory)
         export, gaps = read_export(folder), []
         warnings: list[str | None] = [
-            f"the source's setting {name} is not in the export, and is not imported; it was set for {listed(owners)}"
+            f"the source's setting {name} is not in the export, and is not imported; it was set for "
+            f"{join_names(owners)}"
             for name, owners in export.left_out.items()
         ]
         session.deadline.renew()
@@ -332,7 +333,10 @@ class _ComparedImport(NamedTuple):
         overriding = {subject.name for subject in self.export.subjects if _has_override(subject)}
         changed = {gap.subject.name for gap in self.gaps if gap.new_settings.get(MODE) == "READONLY"}
         names = sorted(overriding & changed)
-        note = f"the mode READONLY_OVERRIDE of subject {listed(names)} is imported as READONLY, which protects it alike"
+        note = (
+            f"the mode READONLY_OVERRIDE of subject {join_names(names)} is imported as READONLY, which protects it "
+            f"alike"
+        )
         return (note,) if names else ()
 
     def _step(self) -> Step:
@@ -378,4 +382,5 @@ def _gap_line(gap: SubjectGap) -> str:
         for entry in gap.missing
     ]
     settings = [f"{name} {gap.settings[name] or 'default'} -> {value}" for name, value in gap.new_settings.items()]
-    return f"{'+' if versions else '~'} {gap.subject.name}: {', '.join(filter(None, [listed(versions, 5), *settings]))}"
+    parts = filter(None, [join_names(versions, 5), *settings])
+    return f"{'+' if versions else '~'} {gap.subject.name}: {', '.join(parts)}"

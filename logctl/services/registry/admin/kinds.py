@@ -3,7 +3,11 @@
 from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.services.registry.admin.consequences import of_deleted_versions, of_overridden_settings, of_settings
+from logctl.services.registry.admin.consequences import (
+    deleted_version_consequences,
+    overridden_setting_consequences,
+    setting_consequences,
+)
 from logctl.services.registry.admin.delete import delete_subject, restore_subject
 from logctl.services.registry.admin.settings import set_level, set_mode
 from logctl.services.registry.admin.subjects import observe_subjects
@@ -12,10 +16,13 @@ SUBJECT_KIND: Final = ResourceKind(
     "subject",
     actions=(delete_subject, restore_subject),
     observe=observe_subjects,
-    consequences=(of_deleted_versions,),
+    consequences=(deleted_version_consequences,),
     shown_by="schema list",
     service="registry",
 )
 REGISTRY_KIND: Final = ResourceKind(
-    "registry", actions=(set_level, set_mode), consequences=(of_settings, of_overridden_settings), service="registry"
+    "registry",
+    actions=(set_level, set_mode),
+    consequences=(setting_consequences, overridden_setting_consequences),
+    service="registry",
 )

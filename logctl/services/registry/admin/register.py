@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 from logctl.common.files.text import source_name
@@ -144,7 +144,7 @@ class RegisterFile(NamedTuple):
 
 
 def _joined(problems: list[str]) -> str:
-    return listed(["; ".join(problems[:3]), *problems[3:]], 1)
+    return join_names(["; ".join(problems[:3]), *problems[3:]], 1)
 
 
 def _has_schema(subject: str, version: int, schema_id: int) -> str:

@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
@@ -171,7 +171,7 @@ class SetRegistrySetting(NamedTuple):
             if kept and (self.setting, self.value) == (COMPATIBILITY, None):  # for a resume between the two requests
                 step = step._replace(arguments={**step.arguments, OTHER_CONFIG: kept})
             steps.append(step)
-        target = "the schema registry" if self.subjects is None else f"subject {listed(self.subjects)}"
+        target = "the schema registry" if self.subjects is None else f"subject {join_names(self.subjects)}"
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         title = f"set the {self.setting} of {target}"
         return Plan(title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), wants=wants)

@@ -19,7 +19,7 @@ from logctl.admin.changes.documents import Value
 from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.hooks import StateFormat
@@ -190,7 +190,9 @@ def export_schemas(session: Session, scope: OwnerScope, exported: Exported) -> d
             latest[name], levels[name] = entry, registry.level(name)
         session.deadline.renew()
     if with_rules := [name for name, entry in latest.items() if entry.source.extras]:
-        exported.left_out.append(f"subjects whose metadata and rule sets are not exported: {listed(with_rules, 10)}")
+        exported.left_out.append(
+            f"subjects whose metadata and rule sets are not exported: {join_names(with_rules, 10)}"
+        )
     level = registry.level(None) if scope.of("schemas") == ("*",) else None
     subjects = [_subject_document(entry, levels[name], latest) for name, entry in latest.items()]
     return {**({"registry": {"compatibility": level}} if level else {}), "schemas": subjects}

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.names import near_names
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed
 from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient
@@ -83,7 +83,7 @@ def existing_version(registry: SchemaRegistryClient, subject: str, version: int)
         return found
     if states := version_states(registry, subject):
         what = f"no version {version}" if version > 0 else "only soft-deleted versions"
-        hint = f"the versions of subject {subject} are {listed(states, 20)}"
+        hint = f"the versions of subject {subject} are {join_names(states, 20)}"
         raise OperationFailed(f"subject {subject} has {what}", hint)
     raise unknown_subject(registry, subject)
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities
@@ -144,7 +144,7 @@ def _with_hazards(
     if omitted := [str(number) for number in numbers if number not in earlier and number != latest]:
         warning = (
             f"changes that corrupt values were not looked for in {counted(len(omitted), 'version')} "
-            f"({listed(omitted, 5)}): logctl compares the latest {_MAX_HAZARD_VERSIONS} versions that it can parse"
+            f"({join_names(omitted, 5)}): logctl compares the latest {_MAX_HAZARD_VERSIONS} versions that it can parse"
         )
         verdict = verdict._replace(warnings=[*verdict.warnings, warning])
     return verdict._replace(hazards=[*unchecked, *hazards(schema, list(earlier.items()))])

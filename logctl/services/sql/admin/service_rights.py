@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.acls.acls import GrantCheck
 from logctl.admin.acls.rules import Filter, Rule
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
 SERVICE_USER: Final = "logctl-sql"
@@ -54,10 +54,10 @@ def reach_warnings(granted: Iterable[Rule], present: Collection[Rule]) -> list[s
         rights = Filter((SERVICE_PRINCIPAL,), (), (("topic", None),), "any", (operation, "all"), "allow")
         topics = [rule.resource for rule in present if rights.matches(rule)]
         if topics := [topic for topic in topics if not topic.startswith(_OWN_TOPICS)]:
-            reach.append(f"{operation} {listed(topics, 10)}")
+            reach.append(f"{operation} {join_names(topics, 10)}")
     return [
-        f"with Write on topic _logctl_sql_definitions, {listed(writers)} can end any continuous query, and can have a "
-        "SQL service read and write every topic that the service's login may read and write"
+        f"with Write on topic _logctl_sql_definitions, {join_names(writers)} can end any continuous query, and "
+        f"can have a SQL service read and write every topic that the service's login may read and write"
         + (f"; {SERVICE_PRINCIPAL} may now {', and '.join(reach)}" if reach else "")
     ]
 
@@ -75,8 +75,8 @@ def changelog_warnings(rules: Iterable[Rule]) -> list[str]:
     if not (readers := sorted({rule.principal for rule in rules if opens_changelogs(rule)} - {SERVICE_PRINCIPAL})):
         return []
     return [
-        f"{listed(readers)} can read topics {CHANGELOG_PREFIX}*, where continuous queries keep data of their inputs; "
-        "only the login of the SQL service needs that right"
+        f"{join_names(readers)} can read topics {CHANGELOG_PREFIX}*, where continuous queries keep data of their "
+        f"inputs; only the login of the SQL service needs that right"
     ]
 
 

@@ -16,7 +16,7 @@ from support.waiting import wait_until
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.changes import observe_groups, set_offsets
-from logctl.admin.groups.consequences import of_new_offsets
+from logctl.admin.groups.consequences import new_offset_consequences
 from logctl.admin.health.causes.unreachable import unreachable_cause
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.runner import Confirmation, plan_change
@@ -137,7 +137,7 @@ def test_deleted_records_are_not_counted_as_skipped(folder):
     assert "not yet read by group behind (3 records)" in preview
     folder.admin("topic", "trim", "trimmed", "--before-offset", 2, "-y")
     with open_session(ClusterTarget(folder.address), 30) as session:
-        [moved] = of_new_offsets(session, {"behind": {("trimmed", 0): 2}})
+        [moved] = new_offset_consequences(session, {"behind": {("trimmed", 0): 2}})
         assert moved.fields["skipped"] == 0
 
 

@@ -247,7 +247,7 @@ def assess(monkeypatch):
         )
         session = offline_session(client=Mock(is_anonymous=False, principal=operator))
         plan = Plan("", steps=(acls.granting(rules(added)), *acls.revoking(rules(removed)).steps))
-        found = {entry.kind: entry for entry in consequences.of_acls(plan, session)}
+        found = {entry.kind: entry for entry in consequences.acl_consequences(plan, session)}
         calls.list_rules.return_value = rules(kept) + rules(added)
         return found, [event.consequence.kind for event in consequences.check_access(plan, session)]
 

@@ -54,7 +54,7 @@ def test_a_retention_estimate_covers_the_whole_log_or_is_unknown(monkeypatch, na
     monkeypatch.setattr(retention, "together", lambda _, *reads: [read() for read in reads])
     if remote_bytes == "denied":
         monkeypatch.setattr(retention, "_logs", Mock(side_effect=AccessDenied("denied")))
-    [row] = retention.of_retention(changed(name, a=("-1", limit)), Mock(cluster=Mock(leaders=[A0, A1])))
+    [row] = retention.retention_consequences(changed(name, a=("-1", limit)), Mock(cluster=Mock(leaders=[A0, A1])))
     assert (row.fields.get("records"), bool(row.replaces)) == (records, bool(records))
     assert (row.severity.name == "WARNING") == bool(records)
 
@@ -68,7 +68,7 @@ def test_disabled_tiering_is_a_warning_unless_no_record_is_only_remote(monkeypat
     ]
     tier = retention.TopicTier(**dict.fromkeys(retention.TopicTier._fields) | {"name": "a", "partitions": partitions})
     fix_results(monkeypatch, retention, tier_status=Mock(topics={"a": tier}), GroupPositions=NO_READERS)
-    loss, doubt = retention.of_disabled_tiering(changed(TIERED, a=("true", switch)), Mock())
+    loss, doubt = retention.disabled_tiering_consequences(changed(TIERED, a=("true", switch)), Mock())
     assert (loss.severity.name, loss.fields["records"], doubt.kind) == (severity, records, "unknown")
 
 
@@ -86,7 +86,7 @@ def test_any_use_of_a_deleted_topic_is_a_warning(monkeypatch, use):
         recent_writes={"a": Mock(last_ms=0, _asdict=dict)} if use == "written" else {},
         creates_topics=False,
     )
-    rows = deletions.of_deleted_topics(judged(DeleteTopics(("a",)), snapshot(topic("a"))), Mock())
+    rows = deletions.deleted_topic_consequences(judged(DeleteTopics(("a",)), snapshot(topic("a"))), Mock())
     assert any(row.severity.name == "WARNING" for row in rows) == (use != "none")
 
 
@@ -102,7 +102,7 @@ def test_any_use_of_a_deleted_topic_is_a_warning(monkeypatch, use):
 def test_lost_records_of_a_service_are_a_warning(monkeypatch, plan, warnings):
     held = Mock(content=Mock(_asdict=lambda: {"loss": "its state is lost"}))
     monkeypatch.setattr(service_topics, "service_topics", lambda _, names, __: dict.fromkeys(names, held))
-    assert len([*service_topics.of_service_topics(plan, Mock())]) == warnings
+    assert len([*service_topics.service_topic_consequences(plan, Mock())]) == warnings
 
 
 @pytest.mark.parametrize(
@@ -119,4 +119,4 @@ def test_lost_records_of_a_service_are_a_warning(monkeypatch, plan, warnings):
 def test_harm_to_a_streams_application_is_a_warning(monkeypatch, plan, role, warnings):
     owner = Mock(role=role)
     monkeypatch.setattr(service_topics, "application_topics", lambda _, names, __: dict.fromkeys(names, owner))
-    assert len([*service_topics.of_application_topics(plan, Mock())]) == warnings
+    assert len([*service_topics.application_topic_consequences(plan, Mock())]) == warnings

@@ -397,7 +397,7 @@ def test_a_preview_counts_only_stored_records_and_warns_of_a_committing_client(m
     monkeypatch.setattr(
         consequences, "records_between", lambda _, spans, __: sum(max(0, end - start) for _, start, end in spans)
     )
-    committing, found = consequences.of_new_offsets(offline_session(), {"g": new})
+    committing, found = consequences.new_offset_consequences(offline_session(), {"g": new})
     assert (committing.severity.name, committing.fields["interval_s"], calls.still_committing.call_args.args[1]) == (
         "WARNING",
         5,

@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, Remaining, remaining, standing_of
 from logctl.admin.compaction.cleaner_settings import TEMPORARY
-from logctl.admin.groups.operations import moving
+from logctl.admin.groups.operations import plan_offset_change
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.undo import UndoPlan
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
@@ -189,7 +189,7 @@ def test_the_temporary_settings_of_a_killed_trigger_do_not_make_its_plan_stale()
 
 def test_the_undo_of_a_reset_names_the_offsets_that_it_deletes() -> None:
     group = {"type": "classic", "state": "Empty", "members": [], "offsets": {"orders-0": 1}}
-    change, step = moving("billing", group, {("orders", 0): 4, ("orders", 1): 4}, "reset")
+    change, step = plan_offset_change("billing", group, {("orders", 0): 4, ("orders", 1): 4}, "reset")
     now = Snapshot(states={change.resource: group | change.after})
     [back] = UndoPlan(record(Plan("reset", (change,), (step,)), {0: "done"})).plan(now).changes
     assert back.after["offsets"] == {"orders-0": 1, "orders-1": None}

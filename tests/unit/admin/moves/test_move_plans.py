@@ -12,7 +12,7 @@ from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.moves.cancel import CancelMoves
-from logctl.admin.moves.consequences import of_cancelled_moves
+from logctl.admin.moves.consequences import cancelled_move_consequences
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, room_bytes
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.leftovers import UNCLAIMED
@@ -100,10 +100,10 @@ def test_arguments_that_make_no_move_are_refused(arguments: dict[str, Any], mess
 
 
 def test_a_cancellation_names_the_new_replicas_that_it_deletes() -> None:
-    [consequence] = of_cancelled_moves(CancelMoves().plan(snapshot(MOVING)), None)
+    [consequence] = cancelled_move_consequences(CancelMoves().plan(snapshot(MOVING)), None)
     assert (consequence.kind, consequence.fields) == ("copies-discarded", {"replicas": 1, "brokers": [3]})
     shrinking = CancelMoves().plan(snapshot({"a:1": {"adding": [], "removing": [2]}}))
-    assert list(of_cancelled_moves(shrinking, None)) == []
+    assert list(cancelled_move_consequences(shrinking, None)) == []
 
 
 def test_only_what_moves_is_cancelled() -> None:

@@ -358,7 +358,7 @@ def test_an_undo_that_only_adds_replicas_is_throttled_once(monkeypatch, other, c
 )
 def test_fewer_replicas_are_a_warning_if_unasked_or_without_a_spare(new, minimum, stated, severity):
     move = ReplicaMove(A0, (1, 2, 3), (1, 2, 3, 4)[:new], 1)
-    [found] = outlook.of_placement([move], snapshot(min_isr={"a": minimum}), [stated])
+    [found] = outlook.placement_consequences([move], snapshot(min_isr={"a": minimum}), [stated])
     assert found.severity.name == severity
 
 
@@ -373,7 +373,7 @@ def test_a_reordering_among_the_moves_hides_no_consequence(monkeypatch, sizes, c
     seen = snapshot(sizes=sizes, min_isr={"a": 3}, log_dirs=[disk(3), disk(4, 600)])
     fix_results(monkeypatch, consequences, observe=seen)
     plan = schedule(map(TargetReplicas, (A0, A1, B0), [(3, 4), (3,), (2, 1)]), seen, MoveLimits()).plan("")
-    found = {entry.kind: entry for entry in consequences.of_moved_replicas(plan, None)}
+    found = {entry.kind: entry for entry in consequences.moved_replica_consequences(plan, None)}
     assert {found[kind].severity.name for kind in ("writes-blocked", "replication-factor")} == {"WARNING"}
     assert (found["replicas-copied"].fields["copied_bytes"], found["fullest-disk"].fields["disk"]) == (
         copied,

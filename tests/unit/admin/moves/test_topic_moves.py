@@ -16,7 +16,7 @@ from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.facts import MIN_ISR, MoveFacts
 from logctl.admin.moves.grid import GridMove, replica_grid
 from logctl.admin.moves.journalled import grid_moves
-from logctl.admin.moves.outlook import of_disks, of_placement
+from logctl.admin.moves.outlook import disk_consequences, placement_consequences
 from logctl.admin.partitions.dashed_names import undashed
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.connection.client import parse_addresses
@@ -129,27 +129,27 @@ def test_what_cannot_be_done_is_refused(arguments, error, named):
 def test_a_lower_replication_factor_is_a_warning_unless_it_was_asked_for():
     snapshot = cluster({"a": [(1, 2, 3, 4)]})
     moves = [ReplicaMove(("a", 0), (1, 2, 3, 4), (1, 2, 3), 1)]
-    [unasked], [asked] = of_placement(moves, snapshot, ()), of_placement(moves, snapshot, ["a"])
+    [unasked], [asked] = placement_consequences(moves, snapshot, ()), placement_consequences(moves, snapshot, ["a"])
     assert (unasked.severity, unasked.fields["before"], unasked.fields["after"]) == (Severity.WARNING, 4, 3)
     assert unasked.advice.endswith("logctl reassign execute --topic a --to-brokers 1,2,3,5")
     assert (asked.severity, asked.advice) == (Severity.NOTE, "")
-    [fragile] = of_placement([moves[0]._replace(after=(1, 2))], snapshot, ["a"])
+    [fragile] = placement_consequences([moves[0]._replace(after=(1, 2))], snapshot, ["a"])
     assert fragile.severity is Severity.WARNING
     assert planned(snapshot, topic=["a"], replication_factor=3).steps[0].arguments["factor_topics"] == ["a"]
 
 
 def test_a_lost_rack_is_a_warning():
     snapshot = cluster({"a": [(1, 2)]}, {1: "x", 2: "y", 3: "x"})
-    [lost] = of_placement([ReplicaMove(("a", 0), (1, 2), (1, 3), 1)], snapshot, ())
+    [lost] = placement_consequences([ReplicaMove(("a", 0), (1, 2), (1, 3), 1)], snapshot, ())
     assert (lost.kind, lost.severity, lost.fields["partitions"]) == ("racks-lost", Severity.WARNING, ["a:0"])
 
 
 def test_the_fullest_disk_counts_what_arrives_and_what_leaves():
     facts = MoveFacts(tuple(BrokerLogDir(node, "/d", 1000, free, False, ()) for node, free in ((1, 50), (2, 300))))
     moves = [ReplicaMove(("a", 0), (1,), (2,), 1, 250), ReplicaMove(("a", 1), (2,), (1,), 2, 70)]
-    [disk] = of_disks(moves, facts)
+    [disk] = disk_consequences(moves, facts)
     assert (disk.severity, disk.fields["disk"], disk.fields["used_share_after"]) == (Severity.WARNING, "broker 2", 0.88)
-    assert [entry.kind for entry in of_disks(moves, MoveFacts())] == ["unknown"]
+    assert [entry.kind for entry in disk_consequences(moves, MoveFacts())] == ["unknown"]
 
 
 def test_the_grid_shows_leaders_and_what_stays_comes_and_goes():

@@ -104,7 +104,7 @@ def assess(monkeypatch):
         plan, session = ImportQuotas(tuple(wanted.items())).plan(seen(stored)), Mock(cluster=cluster)
         remains = {event.consequence.kind for event in quotas.check_quotas(plan, session)}
         return {
-            row.kind: row.severity.name for row in quotas.of_quotas(plan._replace(state_files=files), session)
+            row.kind: row.severity.name for row in quotas.quota_consequences(plan._replace(state_files=files), session)
         }, remains
 
     return assess

@@ -255,7 +255,7 @@ def test_an_unclean_election_names_the_brokers_with_all_records(monkeypatch, isr
     seen = leaderless(Partition(0, None, 0, (1, 2, 3), isr, (), elr), Partition(1, None, 0, (1, 4), (4,), ()))
     fix_results(monkeypatch, elections, topics_of=(seen.topics, {}))
     session = Mock(cluster=Mock(refresh=lambda *_: seen, offers=lambda _: False))
-    [row] = elections.of_unclean_elections(Elect(ElectionType.UNCLEAN, {"a": (0,)}).plan(seen), session)
+    [row] = elections.unclean_election_consequences(Elect(ElectionType.UNCLEAN, {"a": (0,)}).plan(seen), session)
     assert (row.severity.name, row.fields) == ("WARNING", {"partitions": ["a:0"], "stopped_brokers": stopped})
 
 
@@ -297,7 +297,7 @@ def test_a_min_isr_without_a_spare_replica_is_a_warning(monkeypatch, factor, min
     fix_results(monkeypatch, topics, description_of=Mock(topic_setting=lambda _: Mock(obstacle="")))
     creation = judged(CreateTopic("a", 1, factor, {MIN_ISR: minimum} if minimum else {}), defaults)
     for plan in (creation, changed(MIN_ISR, "2", factor, a=("9", minimum))):
-        [row] = topics.of_write_tolerance(plan, Mock(cluster=Mock(brokers=[1, 2, 3])))
+        [row] = topics.write_tolerance_consequences(plan, Mock(cluster=Mock(brokers=[1, 2, 3])))
         assert (row.severity.name, text in row.message) == (severity, True)
 
 
@@ -308,4 +308,4 @@ def test_a_min_isr_without_a_spare_replica_is_a_warning(monkeypatch, factor, min
 )
 def test_a_lower_batch_limit_is_compared_with_recent_batches(monkeypatch, name, limit, largest, kind):
     monkeypatch.setattr("logctl.admin.topics.recent_batches.largest_batches", lambda *_: largest)
-    assert [row.kind for row in topics.of_batch_limit(changed(name, "10", a=("20", limit)), Mock())] == [kind]
+    assert [row.kind for row in topics.batch_limit_consequences(changed(name, "10", a=("20", limit)), Mock())] == [kind]

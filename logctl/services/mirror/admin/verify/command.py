@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import Cancelled, LogctlError
@@ -230,7 +230,7 @@ def _notes(
     records = sum(total["equal"] + total["different"] for total in totals)
     unmoved = sorted({group for total in totals for group in total["unmoved_groups"]})
     parts = [f"compared {counted(records, 'record')} and the offsets of {counted(verified.groups, 'group')}"]
-    parts += [f"the target lacks offsets of {listed(unmoved, 10)}"] if unmoved else []
+    parts += [f"the target lacks offsets of {join_names(unmoved, 10)}"] if unmoved else []
     if missing := verified.judged.missing():
         parts.append(f"left behind: {named_items(missing, 5)}")
     if topics := [item for item in verified.account.with_deletions() if item.name in verified.rows]:
@@ -240,5 +240,5 @@ def _notes(
     hidden = [f"{kind}s" for kind in (AccountKind.TOPIC, AccountKind.GROUP) if kind in verified.judged.unlisted]
     parts += [f"the source may have further {' and '.join(hidden)}, which it did not list"] if hidden else []
     yield from account_lines(verified.account, f"`logctl mirror account {mirror.name}`")
-    scope = f", only --topic {listed(patterns)}" if patterns else ""
+    scope = f", only --topic {join_names(patterns)}" if patterns else ""
     yield f"mirror {mirror.name}{scope}: {verdict}; {'; '.join(parts)}"

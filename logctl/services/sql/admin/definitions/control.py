@@ -9,7 +9,7 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import counted, listed
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
@@ -69,7 +69,7 @@ def _topic_deletion(session: Session, relation: SqlRelation, definitions: SqlDef
     others = [label(other) for other in definitions.relations.values() if other.topic == name and other != relation]
     if others:
         raise OperationFailed(
-            f"cannot delete topic {name}, which is also the topic of {listed(others)}",
+            f"cannot delete topic {name}, which is also the topic of {join_names(others)}",
             "leave DELETE TOPIC out of the DROP statement",
         )
     if (topic := new_queries.find_topic(session, name)) is None:
@@ -109,7 +109,7 @@ class PauseQueries(NamedTuple):
         queries = self.selection.chosen(read_definitions(session.cluster, session.deadline))
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
-                f"cannot pause {listed(of_flink)}: Flink cannot pause the queries that it runs",
+                f"cannot pause {join_names(of_flink)}: Flink cannot pause the queries that it runs",
                 "repeat the command, and name only queries that do not run on Flink",
             )
         due = [query for query in queries if query.is_paused != self.is_paused]
@@ -172,7 +172,7 @@ class RestartQuery(NamedTuple):
         definitions = read_definitions(session.cluster, session.deadline)
         old, *others = find_queries(definitions, self.word)
         if others:
-            ids = listed([query.id for query in (old, *others)], 5)
+            ids = join_names([query.id for query in (old, *others)], 5)
             hint = "name one continuous query by its id"
             raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
         refuse_author_without_rights(session.cluster, [old], session.deadline)

@@ -10,7 +10,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.names import near_names
 from logctl.common.errors import NotFound, OperationFailed, StalePlan
 from logctl.services.sql.model.continuous.plan import SqlRelation
@@ -162,7 +162,7 @@ def refuse_users(problem: str, users: Sequence[QueryDefinition]) -> None:
     if results := [label(query.sink) for query in users if not query.is_insert]:
         ways.append(f"after this statement, in the same command, also CREATE OR REPLACE {', '.join(results)}")
     if ways:
-        raise OperationFailed(f"{problem}: {listed([query.id for query in users], 5)}", "; ".join(ways))
+        raise OperationFailed(f"{problem}: {join_names([query.id for query in users], 5)}", "; ".join(ways))
 
 
 def _stale(event: str) -> StalePlan:
@@ -196,7 +196,7 @@ def _check_drop(definitions: SqlDefinitions, relation: SqlRelation) -> None:
         uses = [*(f"query {query.id} reads it" for query in readers), *(f"query {q.id} writes to it" for q in writers)]
         ids = " ".join(dict.fromkeys(query.id for query in (*readers, *writers)))
         raise OperationFailed(
-            f"cannot drop {label(relation)}: {listed(uses, 5)}", f"first run `logctl sql query terminate {ids}`"
+            f"cannot drop {label(relation)}: {join_names(uses, 5)}", f"first run `logctl sql query terminate {ids}`"
         )
 
 

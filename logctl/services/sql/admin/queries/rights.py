@@ -24,7 +24,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import listed
+from logctl.admin.listings.wording import join_names
 from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
@@ -134,8 +134,8 @@ def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAcce
         command = _commands([write, write._replace(operation="read")])  # other queries may read the result
         warnings.append(
             f"the result topic {query.sink.topic} has no ACL: {open_condition(access.settings.allow_without_acl)}, "
-            f"everyone can read there what the query takes from topic {listed(closed)}; to close the result topic, run "
-            f"{command}{'' if is_service else ' for the login that runs the query'}"
+            f"everyone can read there what the query takes from topic {join_names(closed)}; to close the result "
+            f"topic, run {command}{'' if is_service else ' for the login that runs the query'}"
         )
     return warnings
 
@@ -152,7 +152,7 @@ def _changelog_warnings(queries: Iterable[QueryDefinition], access: ClusterAcces
             if closed := [topic for topic in query.input_topics if _is_closed(topic, access)]:
                 return [
                     f"the topics {CHANGELOG_PREFIX}* have no ACL: {open_condition(access.settings.allow_without_acl)}, "
-                    f"everyone can read there what the query keeps of topic {listed(closed)}; "
+                    f"everyone can read there what the query keeps of topic {join_names(closed)}; "
                     f"to close them, run {command}"
                 ]
         elif has_service and missing_rules(needed, access) != ([], []):
@@ -205,7 +205,7 @@ def missing_rules(needed: Iterable[Rule], access: ClusterAccess) -> tuple[list[R
         if answer.allowed:
             continue
         if denials := [f"'{other}'" for other in answer.rules if other.permission == "deny"]:
-            warnings.append(f"the SQL service needs {_text([rule])}, which the ACL {listed(denials)} denies")
+            warnings.append(f"the SQL service needs {_text([rule])}, which the ACL {join_names(denials)} denies")
         if access.settings.allow_without_acl is None and not access.rules_on(rule):
             warnings.append(
                 f"the SQL service is not granted {_text([rule])}: the brokers do not show {ALLOW_WITHOUT_ACL}, and if "
@@ -223,7 +223,10 @@ def granting(rules: Sequence[Rule], access: ClusterAccess, warnings: Sequence[st
     step = acls.granting(rules)
     step = step._replace(sentence=f"grant the SQL service ({SERVICE_PRINCIPAL}) {_text(rules)}")
     if writers := definition_writers(access.rules):
-        warnings = [*warnings, f"{listed(writers)} may write definitions, and so can use the SQL service's new rights"]
+        warnings = [
+            *warnings,
+            f"{join_names(writers)} may write definitions, and so can use the SQL service's new rights",
+        ]
     warnings = [*warnings, *open_definitions_warnings([*access.rules, *rules], access.settings.allow_without_acl)]
     changes = tuple(Change(resource, None, {"permission": "allow"}) for resource in step.about)
     return Plan("", changes, (step,), warnings=tuple(warnings), wants=SnapshotRequest(resources=step.about))
@@ -297,7 +300,9 @@ def revoke_unused(session: Session, arguments: RevokeUnusedArguments, dry: bool)
     unused = [rule for rule in rules if not users[rule]]
     outcomes, going = ExplainedOutcomes(), []
     for rule in rules:
-        reason = f"it is needed by query {listed(users[rule])}" if users[rule] else _opens_topic(rule, unused, access)
+        reason = (
+            f"it is needed by query {join_names(users[rule])}" if users[rule] else _opens_topic(rule, unused, access)
+        )
         if reason:
             resource = Resource("acl", str(rule))
             outcomes[resource], outcomes.seen[resource] = None, {"permission": rule.permission}
