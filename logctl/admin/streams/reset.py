@@ -87,7 +87,7 @@ class ApplicationResetRequest(NamedTuple):
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
             warnings.append(
-                f"the committed offsets of these Kafka Streams input topics are not reset: {join_names(left)}", _NAMED
+                f"the committed offsets of these Kafka Streams input topics are not reset: {join_names(left, _NAMED)}"
             )
         if application.group is not None and application.group.kind == STREAMS:
             warnings.append(

@@ -39,7 +39,7 @@ def gauge(name: str, text: str, value: float | None) -> Family:
     return Family(f"logctl_{name}", "gauge", text).add(value)
 
 
-def quota_consequences(quotas: ClientQuotas, now_ms: int) -> Iterator[Family | None]:
+def of_quotas(quotas: ClientQuotas, now_ms: int) -> Iterator[Family | None]:
     """The clients that are nearest to their limits, and the number of all."""
     labels = ("quota", "user", "client_id", "ip")
     ratios = Family("logctl_quota_usage_ratio", "gauge", "A client's recent usage as a fraction of its quota.", labels)

@@ -86,7 +86,7 @@ def of_stalls(directories: Sequence[LogDir], stalled: Sequence[str]) -> Family:
     return family
 
 
-def disk_consequences(directories: Sequence[LogDir]) -> list[Family]:
+def of_disks(directories: Sequence[LogDir]) -> list[Family]:
     """Not on the loop: a failing disk may take long to answer."""
     free = Family("logctl_log_dir_free_bytes", "gauge", "Free bytes on the log directory's volume.", ("log_dir",))
     total = Family("logctl_log_dir_size_bytes", "gauge", "Size in bytes of the log directory's volume.", ("log_dir",))

@@ -19,7 +19,7 @@ from logctl.engine.config.settings import Settings
 from logctl.engine.controller.image import BrokerRegistration, Image, PartitionRegistration, TopicImage
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.monitoring import node_monitor
-from logctl.engine.monitoring.broker_metrics import LONGEST_NAME, MOST_CLIENTS, quota_consequences
+from logctl.engine.monitoring.broker_metrics import LONGEST_NAME, MOST_CLIENTS, of_quotas
 from logctl.engine.monitoring.partition_metrics import of_partitions
 from logctl.engine.monitoring.quorum_metrics import QuorumMetrics
 from logctl.engine.monitoring.request_times import RequestTimes
@@ -124,6 +124,6 @@ def test_only_the_clients_nearest_to_their_quota_have_series():
     names = [*map(str, range(MOST_CLIENTS + 5)), "x" * (LONGEST_NAME + 1)]
     for used, name in enumerate(names, 1):
         quotas.produce.usage(Peer(1, "127.0.0.1", 1), name, 1000).record(used, 1000)
-    ratios, clients = filter(None, quota_consequences(quotas, 1000))
+    ratios, clients = filter(None, of_quotas(quotas, 1000))
     assert [labels[2] for labels, _ in ratios.rows] == names[5:-1]
     assert clients.rows == [(("producer_byte_rate",), len(names))]
