@@ -102,3 +102,12 @@ def test_each_module_that_a_service_names_has_its_declaration():
 
 def test_the_declared_group_prefixes_are_those_that_the_services_use():
     assert set(group_prefixes()) == {sql_status.GROUP_PREFIX, mirror_names.GROUP_PREFIX}
+
+
+def test_the_runner_and_the_executor_name_no_action_and_no_kind():
+    names = {*kind_modules(), *(action.name for kind in kind_modules() for action in resource_kind(kind).actions)}
+    generic = ("logctl/admin/runner.py", "logctl/admin/changes/executor.py")
+    assert set(generic) <= syntax_trees().keys()
+    assert [
+        (path, node.value) for path, node in nodes_of(ast.Constant) if path in generic and node.value in names
+    ] == []

@@ -34,15 +34,17 @@ def setting_effects(arguments: Mapping[str, Any], context: StepContext) -> Itera
         yield Effect(resource=Resource(*entity))
         yield from _small_rates(edits)
     for transition in context.transitions:
-        for effect in _topic_effects(transition):
+        for effect in topic_effects(transition):
             yield effect._replace(risk=Risk.SAFE, warning="") if arguments.get(ENFORCED_BEFORE) else effect
 
 
-def _topic_effects(transition: TopicTransition) -> Iterator[Effect]:
+def topic_effects(transition: TopicTransition) -> Iterator[Effect]:
+    """Yield the effects of a topic's new settings, also for a topic that is being created."""
     if not any(map(transition.changes, transition.edited)):
         return
     topic = transition.after
-    resource = None if topic.name == OTHER_TOPICS and topic.is_new else Resource("topic", topic.name)
+    exists = transition.before and not (topic.name == OTHER_TOPICS and topic.is_new)
+    resource = Resource("topic", topic.name) if exists else None
     yield Effect(resource=resource)
     for sentence in record_losses(transition):
         yield Effect(Risk.DESTRUCTIVE, sentence, resource, deletes=True)

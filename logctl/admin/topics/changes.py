@@ -13,7 +13,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
-from logctl.admin.configs.effects import local_size_warnings
+from logctl.admin.configs.effects import topic_effects
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS
@@ -182,9 +182,9 @@ def _creation_effects(arguments: CreateTopicArguments, context: StepContext) -> 
     name = arguments["name"]
     if "." in name and "_" in name:
         yield Effect(warning="a topic name with both '.' and '_' can collide with another topic in metric names")
-    for topic in (transition.after for transition in context.transitions):
-        for sentence in (*short_retention_warnings(name, topic.own), *local_size_warnings(name, topic.settings)):
-            yield Effect(warning=sentence)
+    for transition in context.transitions:
+        yield from (Effect(warning=sentence) for sentence in short_retention_warnings(name, transition.after.own))
+        yield from topic_effects(transition)
 
 
 @action("topic.create", _creation_effects, apis=("CreateTopics",), validates=True)
