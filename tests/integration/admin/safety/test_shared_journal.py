@@ -7,10 +7,13 @@ import pytest
 from support.change_laws.operator import Crash
 from support.waiting import wait_until
 
+from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.lease import leased
 from logctl.admin.journal.team_topics import LEASE_PREFIX
 from logctl.admin.runner import plan_or_continue
+from logctl.admin.team.closing import close_settled
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.consuming.group_member import GroupOccupied, ask_coordinator, leave_request
 from logctl.client.coordinators import Coordinators, GroupMetadata
@@ -102,6 +105,26 @@ def test_a_plan_whose_lease_is_held_is_not_taken_over(ann, bob, session):
     with leased(session, LEASE_PREFIX + plan_id, "carl", 60, 60):
         bob(f"audit undo {plan_id} -y", code=5)
     bob(f"audit resume {plan_id} -y")
+
+
+def test_work_stays_open_until_its_temporary_settings_are_restored(ann, session):
+    ann("config set --topic @ cleanup.policy=compact -y")
+    ann.write("ab")
+    with pytest.raises(Crash):
+        ann("topic trim @:0 --before-offset 1 -y", crash_after=3)
+    plan_id = ann.plan_id
+    close_settled(session, Plan(""), plan_id)
+    assert plan_id in journal_to_read(session.cluster).open_ids
+    ann(f"audit resume {plan_id} -y")
+    assert plan_id not in journal_to_read(session.cluster).open_ids
+
+
+def test_work_is_closed_on_request_only_while_nobody_holds_its_lease(ann, bob, session):
+    plan_id = interrupted(ann, SAFE_CHANGE)
+    with leased(session, LEASE_PREFIX + plan_id, "carol", 30, 60):
+        bob(f"audit close {plan_id} -y", code=5)
+    bob(f"audit close {plan_id} -y")
+    assert plan_id not in journal_to_read(session.cluster).open_ids
 
 
 def test_a_lease_has_one_owner_until_its_release(session):

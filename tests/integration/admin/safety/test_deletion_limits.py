@@ -1,0 +1,27 @@
+"""A trim stops at its time, and a deletion waits until the protected groups can be checked."""
+
+import pytest
+
+from logctl.admin.groups import groups
+from logctl.common.errors import DeadlineExceeded
+
+pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
+
+
+def test_a_trim_by_time_keeps_every_record_from_that_time_on(logctl):
+    logctl("config set --topic @ retention.ms=-1")
+    for key, year in ("a", 2020), ("b", 2021):
+        line = f"record produce {logctl.topic} --partition 0 --key-separator : --timestamp {year}-01-01T00:00Z"
+        assert logctl.run(line, stdin=f"{key}:x\n".encode()).code == 0
+    for year, kept in (2019, "ab"), (2020, "ab"), (2021, "b"), (2022, ""):
+        logctl(f"topic trim @ --before {year}-01-01T00:00Z -y")
+        assert logctl.keys() == kept
+
+
+@pytest.mark.parametrize(("silent", "code"), [("broker 2", 5), ("billing", 5), ("unprotected", 0)])
+def test_a_deletion_is_refused_while_a_protected_group_may_be_unseen(logctl, monkeypatch, tmp_path, silent, code):
+    (rules := tmp_path / "rules.yaml").write_text("protected: [{groups: billing, message: Ask.}]")
+    logctl(f"context add site -b {logctl.bootstrap} --rules {rules}")
+    monkeypatch.setattr(groups, "meant", lambda *_: ({}, {silent: DeadlineExceeded("no answer")}))
+    logctl("topic delete @ -y -C site", code)
+    assert ("DeleteTopics" in logctl.writes) == (code == 0)
