@@ -75,8 +75,8 @@ def test_the_steps_of_admin_refer_to_their_actions():
         for path, call in calls_of("Step", "Undo")
         if path.startswith("logctl/admin/") and call.args and isinstance(call.args[0], ast.Constant)
     }
-    # Only the guard sees 'playbook'. Added partitions also start groups, so that action lies above `topics`.
-    assert texts == {"playbook", "topic.add_partitions"}
+    # Only the guard sees 'playbook'.
+    assert texts == {"playbook"}
 
 
 def test_each_module_that_a_service_names_has_its_declaration():

@@ -55,6 +55,7 @@ STORED_TEXT = {
 }
 """The functions that read a log or a served format, which has only the sentence."""
 REPETITIONS = {
+    "admin/health/causes/incident_log.py:_title": "the mark of an unchecked cause",
     "admin/changes/executor.py:_with_name": "the resource, and Kafka's name of the error",
     "admin/changes/preview.py:_is_named": "the resource",
     "admin/health/causes/listing.py:repeats_finding": "a finding that a cause quotes",

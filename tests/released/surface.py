@@ -229,7 +229,8 @@ def _metric_names() -> list[str]:
 
 def _type_name(hint: Any) -> str:
     """Returns the type as releases have recorded it. A playbook does not see which module has the class."""
-    return inspect.formatannotation(hint).replace("admin.health.causes.", "admin.causes.")
+    name = inspect.formatannotation(hint).replace("admin.health.causes.", "admin.causes.")
+    return name.replace("admin.quotas.client_listing.", "admin.clients.listing.")
 
 
 def _playbook_language() -> dict[str, Any]:

@@ -164,5 +164,5 @@ def test_a_playbook_foresees_the_default_partition_count(site):
         {"change": "topic alter", "with": {"topic": "@", "partitions": 8}},
     ]
     book = site.file("grow.yaml", {"name": "grow", "description": "Grow.", "steps": steps})
-    assert "add 2 partitions" in site(f"playbook run {book} --dry-run").out
+    assert "add 2 partitions" in site(f"playbook plan {book}").out
     assert site.name not in AdminClient({"bootstrap.servers": site.address}).list_topics(timeout=30).topics

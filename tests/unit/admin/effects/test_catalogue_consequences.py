@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.changes.registry import RegisteredChange, changes
-from logctl.admin.changes.resource_kinds import Assessor, resource_kind
+from logctl.admin.changes.resource_kinds import Estimator, resource_kind
 
 THROTTLE = "it changes only the speed of moves; a rate that would stop them is a warning of the plan"
 BOTH_CLUSTERS = "its losses are read from both clusters while it is planned, and are in the plan's steps and warnings"
@@ -35,7 +35,7 @@ WITHOUT_CONSEQUENCES = {
 }
 
 
-def assessors_of(change: RegisteredChange) -> set[Assessor]:
+def assessors_of(change: RegisteredChange) -> set[Estimator]:
     kinds = {action.partition(".")[0] for action in change.actions.split()}
     return {assess for kind in kinds for assess in resource_kind(kind).consequences}
 

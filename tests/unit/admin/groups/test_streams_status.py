@@ -69,7 +69,7 @@ def test_the_lag_in_repartition_topics_is_told_apart():
 
 
 def test_a_running_group_uses_its_changelog_without_any_offset_there(monkeypatch):
-    monkeypatch.setattr(lags, "meant", lambda *_: ({"g": None}, {}))
+    monkeypatch.setattr(lags, "select_groups", lambda *_: ({"g": None}, {}))
     monkeypatch.setattr(lags, "_groups_and_positions", lambda *_: ({"g": group("Stable")}, {"g": {}}))
     with (
         ScriptedCluster(topics={"counts": [1]}) as cluster,

@@ -9,9 +9,11 @@ from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.closed_topics import ClosedTopic, closed_topic_cause
 from logctl.admin.health.causes.remedy_flags import with_target_flags
-from logctl.admin.journal.history import JournalledPlan, StepRecord
+from logctl.admin.journal.history import JournalledPlan
+from logctl.admin.journal.journal import _error_entry
 from logctl.admin.restoring.denials import other_writers, temporary_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
+from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.common.errors import Unsupported
 
 
@@ -58,7 +60,10 @@ def test_health_is_silent_only_while_the_restore_runs():
     assert closed_topic_cause(topic._replace(name="other"), [plan])
 
 
-def test_giving_up_never_leaves_the_cleanup_policy_to_a_guess():
+@pytest.mark.parametrize(
+    "error", [{"message": "another producer writes to partition 0"}, _error_entry(OtherProducer("reworded"))]
+)
+def test_giving_up_never_leaves_the_cleanup_policy_to_a_guess(error):
     topic = ClosedTopic("orders", {**KEPT_SETTINGS, "message.timestamp.before.max.ms": INTERIM_TIMESTAMP_LIMIT})
     [template] = closed_topic_cause(topic, [])["remedies"]
     assert "cleanup.policy=POLICY retention.ms=DURATION" in template["command"]
@@ -67,7 +72,7 @@ def test_giving_up_never_leaves_the_cleanup_policy_to_a_guess():
     arguments = {"topic": {"name": "orders", "configs": final}, "interim_configs": topic.configs}
     step = {"arguments": arguments, "about": [{"kind": "records", "name": "of topic orders"}]}
     plan = JournalledPlan("abc", {"plan": {"steps": [step]}})
-    plan.steps[0] = StepRecord("failed", ("another producer writes to partition 0 of topic orders",))
+    plan.add({"event": "outcome", "at": "", "step": 0, "outcomes": [{"error": error}]})
     finish, give_up = closed_topic_cause(topic, [plan])["remedies"]
     assert finish["command"] == "logctl backup restore --topic orders --replace"
     assert give_up["arguments"]["settings"] == final
