@@ -26,6 +26,11 @@ class HiddenTopics(NamedTuple):
 
     brokers: Mapping[str, Collection[int]] = MappingProxyType({})
     is_complete: bool = True
+    listed_by: Collection[int] = ()
+
+    def may_be_on(self, broker: int) -> bool:
+        """Return whether the user sees only some topics, and the broker has not listed its replicas."""
+        return broker not in self.listed_by and bool(self.brokers or not self.is_complete)
 
     def on(self, broker: int) -> list[str]:
         """Return the hidden topics with a replica on the broker."""
@@ -41,15 +46,16 @@ def read_hidden_topics(cluster: Cluster, visible: Collection[str], deadline: Dea
     try:
         directories = describe_log_dirs(cluster, deadline.at_most(min(_REQUEST_S, deadline.left_s / 2)))
     except LogctlError:
-        is_listed = False
+        is_listed, listed_by = False, set()
     else:
-        is_listed = not directories.failures
+        is_listed, listed_by = not directories.failures, {*directories.brokers} - directories.silent()
         for directory, replica in directories.replicas():
             if replica.topic not in visible:
                 unlisted[replica.topic].add(directory.broker)
     names = sorted(unlisted) if is_listed else [*sorted(unlisted), PROBE]
     denied = denied_topics(cluster, names, deadline) if names else set()
-    return HiddenTopics({name: unlisted[name] for name in sorted(denied & unlisted.keys())}, PROBE not in denied)
+    brokers = {name: unlisted[name] for name in sorted(denied & unlisted.keys())}
+    return HiddenTopics(brokers, PROBE not in denied, listed_by)
 
 
 def hidden_text(count: int) -> str:

@@ -1,7 +1,8 @@
 """Decides whether a broker is empty, for drains, decommissions and the removal of a machine.
 
 The metadata decides for the topics that the user may describe, so a replica that is being deleted does not count, and a
-stopped broker can be empty. For all other topics, the broker's log directories decide.
+stopped broker can be empty. For all other topics, the broker's log directories decide. A broker that does not list
+them is never empty for a user who sees only some topics.
 """
 
 from __future__ import annotations
@@ -27,17 +28,21 @@ _METADATA_LAG_S: Final = 1.5
 def replicas_on(broker: int, snapshot: Snapshot) -> str:
     """Describe the broker's replicas in a snapshot of ALL_REPLICAS; '' if the broker is empty."""
     parts = [summary(held)] if (held := held_by(broker, snapshot)) else []
+    return " and ".join(filter(None, (*parts, _hidden_replicas(broker, snapshot))))
+
+
+def _hidden_replicas(broker: int, snapshot: Snapshot) -> str:
     if hidden := snapshot.hidden.on(broker):
-        parts.append(f"replicas of {hidden_text(len(hidden))}")
-    return " and ".join(parts)
+        return f"replicas of {hidden_text(len(hidden))}"
+    return "an unknown number of replicas that the current user cannot see" if snapshot.hidden.may_be_on(broker) else ""
 
 
 def refuse_hidden_replicas(brokers: Sequence[int], snapshot: Snapshot) -> None:
     """Raise Declined if this user cannot empty one of the brokers."""
     for broker in brokers:
-        if hidden := snapshot.hidden.on(broker):
+        if hidden := _hidden_replicas(broker, snapshot):
             raise Declined(
-                f"node {broker} holds replicas of {hidden_text(len(hidden))}, and these replicas cannot be moved",
+                f"node {broker} holds {hidden}, and these replicas cannot be moved",
                 "run the command as a user with Describe on all topics, or move only your own topics with "
                 f"`logctl reassign execute --drain {broker} --topic PATTERN`",
             )
@@ -56,7 +61,7 @@ def drained_brokers(plan: Plan) -> list[int]:
 
 
 def check_drained(plan: Plan, session: Session) -> Iterator[Remains]:
-    """Yield a failure for each drained broker that is not empty, and a warning where that cannot be read."""
+    """Yield a failure for each drained broker that is not empty."""
     if not (brokers := drained_brokers(plan)):
         return
     patience, backoff = session.deadline.at_most(_METADATA_LAG_S), Backoff()
@@ -68,6 +73,3 @@ def check_drained(plan: Plan, session: Session) -> Iterator[Remains]:
         if replicas := replicas_on(broker, snapshot):
             advice = f"run `logctl node drain {broker}`; its option --cordon keeps new topics off the broker"
             yield Remains(warning("not-empty", f"broker {broker} still holds {replicas}", advice, broker=broker), True)
-        elif not snapshot.hidden.is_complete or (snapshot.hidden.brokers and broker not in snapshot.brokers):
-            reason = "this user may not describe all topics, and not every broker has listed its replicas"
-            yield Remains(warning("unknown", f"broker {broker} may still hold replicas: {reason}"))

@@ -60,3 +60,10 @@ def test_a_balance_warns_of_hidden_topics():
 def test_a_hidden_topic_is_denied_rather_than_missing():
     with pytest.raises(AccessDenied):
         planned("reassign move", HIDING, partitions=["secret:0"], to="1")
+
+
+def test_a_user_who_sees_only_some_topics_drains_only_a_broker_that_lists_its_replicas():
+    seen = snapshot()._replace(hidden=HiddenTopics({}, is_complete=False, listed_by={1, 3}))
+    assert planned("node drain", seen, node=1).steps
+    with pytest.raises(Declined, match="cannot see"):
+        planned("node drain", seen, node=2)
