@@ -310,7 +310,8 @@ def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAM
 
 def _assessed(run: ChangeRun, wants: SnapshotRequest, seen: Snapshot) -> ChangeRun:
     """Assess the due steps, and return the run. `seen` was just read for `wants`."""
-    run.plan = assess(run.plan, run.session, wants, seen)
+    plan = run.plan._replace(stored_in="journal") if run.origin.resumes else run.plan
+    run.plan = assess(plan, run.session, wants, seen)
     due = dict(zip(run.due_numbers, run.plan.steps, strict=True))
     steps = tuple(due.get(number, step) for number, step in enumerate(run.whole_plan.steps))
     run.whole_plan = run.plan._replace(steps=steps, changes=run.whole_plan.changes)
@@ -329,7 +330,7 @@ def resume_plan(
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
     planned nor as the plan wants it. Raises the refusal of a closed gate.
     """
-    plan = with_saved_deletions(plan, session)
+    plan = with_saved_deletions(plan, session)._replace(stored_in="file")
     snapshot = observe(session, plan.wants)
     return _assessed(_remaining_run(session, plan, snapshot, source, origin, done), plan.wants, snapshot)
 

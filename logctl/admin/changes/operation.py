@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from itertools import chain
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Severity
 from logctl.admin.changes.risk import Risk
@@ -126,6 +126,8 @@ class Plan(NamedTuple):
     refusal: LogctlError | None = None
     """Why a part of the request is left out. It gives a dry run its exit code, and is not stored."""
     state_files: StateFiles | None = None
+    stored_in: Literal["file", "journal"] | None = None
+    """Where the plan was read from, if it was planned earlier."""
     undoes: str | None = None
     """The id of the journalled plan that this plan takes back; not stored."""
     not_undone: tuple[str, ...] = ()

@@ -29,14 +29,14 @@ class ClosedGate(NamedTuple):
     is_consequence: bool = False
 
 
-def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str], command: str = "") -> tuple[str, ...]:
-    """Return the sentences as warnings. Raises Declined for gates that are not allowed; the hint names `command`."""
+def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str], way: str = "add {}") -> tuple[str, ...]:
+    """Return the sentences as warnings. Raises Declined for a gate that is not allowed; `way` takes its flag."""
     refusing = [one for one in closed if one.gate not in allowed]
     if refusing:
         flags = " ".join(dict.fromkeys(f"--allow {one.gate}" for one in refusing))
         ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
-        way = f"run `logctl {command} {flags}`" if command else f"repeat the original command and add {flags}"
-        raise GateRefusal("; ".join(one.sentence for one in refusing), "; ".join([*ways, f"to proceed anyway, {way}"]))
+        hint = "; ".join([*ways, f"to proceed anyway, {way.format(flags)}"])
+        raise GateRefusal("; ".join(one.sentence for one in refusing), hint)
     return tuple(one.sentence for one in closed if not one.is_consequence)
 
 

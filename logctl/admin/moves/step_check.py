@@ -22,6 +22,8 @@ from logctl.client.positions import by_topic
 
 _STARTING_BROKERS: Final = ("process.", "restart.", "service.", "machine.", "engine.", "program.")
 """The actions after which other brokers may be running."""
+_BEFORE_A_START: Final = ("under-replicated", "moving", "broker-down")
+"""These gates say that the time is bad for a start. A begun move is better finished than left with its throttles."""
 
 
 def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
@@ -81,8 +83,11 @@ def _allowed(plan: Plan, step: Step) -> Collection[str]:
     release that did not record the flag."""
     if plan.undoes:
         return ()
-    return step.arguments.get("allowed", () if plan.is_taken_over else GATES) or ()
+    allowed = step.arguments.get("allowed", () if plan.is_taken_over else GATES) or ()
+    return (*allowed, *_BEFORE_A_START) if plan.stored_in == "journal" else allowed
 
 
 def _passed(plan: Plan, closed: Sequence[ClosedGate], allowed: Collection[str], command: str = "") -> Plan:
-    return plan._replace(warnings=tuple(dict.fromkeys((*pass_gates(closed, allowed, command), *plan.warnings))))
+    way = "repeat the original command and add {}" if plan.stored_in or plan.undoes else "add {}"
+    way = f"run `logctl {command} {{}}`" if command else way
+    return plan._replace(warnings=tuple(dict.fromkeys((*pass_gates(closed, allowed, way), *plan.warnings))))

@@ -67,3 +67,16 @@ def test_a_user_who_sees_only_some_topics_drains_only_a_broker_that_lists_its_re
     assert planned("node drain", seen, node=1).steps
     with pytest.raises(Declined, match="cannot see"):
         planned("node drain", seen, node=2)
+
+
+def test_a_begun_move_is_finished_in_an_unhealthy_cluster_but_keeps_enough_replicas():
+    assert gated(stored(1, 3, allowed=[])._replace(stored_in="journal"), LAGGING).warnings
+    with pytest.raises(Declined, match="fewer replicas"):
+        gated(stored(1, allowed=[])._replace(stored_in="journal"), snapshot(min_isr={"b": 2}))
+
+
+@pytest.mark.parametrize("stored_in", [None, "file"])
+def test_only_a_stored_plan_refers_to_its_original_command(stored_in):
+    with pytest.raises(Declined) as refused:
+        gated(stored(1, 3, allowed=[])._replace(stored_in=stored_in), LAGGING)
+    assert ("original command" in refused.value.hint) == bool(stored_in)
