@@ -127,6 +127,8 @@ class ChangeRun:
 
     def guard_decision(self, answer: Confirmation) -> GuardDecision:
         """Return whether the change may run, must be confirmed first, or is refused."""
+        if self.plan.unprompted_refusal and not (answer.can_ask or self._was_asked):
+            answer = answer._replace(yes=True)  # so that the refusal does not advise -y, which would not help
         decision = guard_decision(self.session, self.plan, answer)
         self._was_asked |= decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
         if (refusal := self.plan.unprompted_refusal) and decision.verdict is GuardVerdict.GO and not self._was_asked:
