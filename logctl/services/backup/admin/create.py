@@ -31,7 +31,7 @@ from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, 
 from logctl.services.backup.admin.gaps import deleted_topics, held_partitions, replaced_topics
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
 from logctl.services.backup.admin.restore_advice import replace_command
-from logctl.services.backup.admin.source import BackupSource, can_save
+from logctl.services.backup.admin.source import BackupSource, savable
 from logctl.services.backup.model.points import (
     Point,
     PointIndex,
@@ -76,7 +76,9 @@ class CreateRequest(NamedTuple):
         location = self.store.locate(session)
         store = open_backups(location, session)
         topics = session.cluster.refresh(session.deadline, None).topics
-        names = [topic.name for topic in topics if can_save(topic.name, is_internal(topic), self.topics)]
+        names = savable(
+            session.cluster, {topic.name: is_internal(topic) for topic in topics}, self.topics, session.deadline
+        )
         findings = checked_patterns(self.topics, names, "topic", "--topic")
         chosen = sorted(matching(names, self.topics or ["*"]))
         if self.topics and not chosen:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.rules import Filter
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
@@ -17,6 +18,7 @@ from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.topics.service_topics import service_topics
+from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
 from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
@@ -24,9 +26,10 @@ from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.admin.share_positions import read_share_positions, share_names
 from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import Coordinators
-from logctl.client.deadline import Backoff
-from logctl.client.names import TEAM_TOPICS, asks_for_internal
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import Range, TopicPartition, ranges
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
@@ -54,7 +57,8 @@ class BackupSource:
         self._deadline.renew()
         snapshot = observe(session, SnapshotRequest(None))
         self.cluster_id = snapshot.cluster_id or ""
-        allowed = (name for name, topic in snapshot.topics.items() if can_save(name, topic.internal, patterns))
+        is_internal = {name: topic.internal for name, topic in snapshot.topics.items()}
+        allowed = savable(self._cluster, is_internal, patterns, self._deadline)
         self.names = sorted({*snapshot.failures, *allowed})
         chosen = [name for name in self.names if not patterns or matches(name, patterns)]
         for name in (name for name in patterns if not is_pattern(name) and name not in chosen):
@@ -118,6 +122,10 @@ class BackupSource:
                         group, SavedGroup(type=groups[group].kind, offsets=[])
                     )
                     saved["offsets"].append((number, offset, metadata))
+        denied = [name for name, error in failures.items() if error.kafka_name == "GROUP_AUTHORIZATION_FAILED"]
+        if denied and denied_topics(cluster, [PROBE], deadline):  # the owner of a prefix, beside other teams' groups
+            self.warnings.append(f"this user may not describe {join_names(denied)}, whose offsets are not saved")
+            failures = {name: failures[name] for name in sorted(failures.keys() - denied)}
         self.lacks_groups = bool(failures)
         self.failures += [f"the offsets of {name} are not saved: {error.message}" for name, error in failures.items()]
 
@@ -183,6 +191,9 @@ class BackupSource:
                 self.failures.append(f"{part} are not saved: {error.message}")
 
 
-def can_save(topic: str, is_internal: bool, patterns: Sequence[str]) -> bool:
-    """Return whether a backup may select the topic. A team's topics need a name or pattern that begins with `_`."""
-    return not is_internal or (topic in TEAM_TOPICS and asks_for_internal(topic, patterns))
+def savable(
+    cluster: Cluster, is_internal: Mapping[str, bool], patterns: Sequence[str], deadline: Deadline
+) -> list[str]:
+    """Return the topics that a backup may select: no internal topics, except the team's topics for their managers."""
+    team = {*TEAM_TOPICS} - unmanaged_team_topics(cluster, is_internal, patterns, deadline)
+    return [name for name in is_internal if name in team or not is_internal[name]]

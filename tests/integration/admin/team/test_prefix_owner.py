@@ -131,7 +131,7 @@ def test_the_teams_topics_can_still_be_named(site, tmp_path):
     assert "_logctl_journal" in site.admin("topic list").out
     site.admin("topic delete _logctl_journal --dry-run")
     site.admin(f"backup create --store {tmp_path} --topic _logctl_journal")
-    assert "_logctl_journal" not in site.admin(f"backup create --store {tmp_path}").err
+    assert "_logctl_journal" in site.admin(f"backup create --store {tmp_path} --dry-run").out
 
 
 def test_the_owner_compacts_a_topic_without_a_right_on_the_cluster(site, monkeypatch):
@@ -142,7 +142,9 @@ def test_the_owner_compacts_a_topic_without_a_right_on_the_cluster(site, monkeyp
 def test_the_health_of_a_user_who_may_list_but_not_describe_groups_names_the_right(site):
     site.admin("acl grant --principal User:shop --operation describe --cluster -y")
     shown = site.owner("cluster health -C shop").out
+    backup = site.owner("backup create -C shop", code=None)
     site.admin("audit undo last -y")
+    assert (backup.code, "may not describe group other" in backup.err) == (0, True)
     assert "GROUP_AUTHORIZATION_FAILED" in shown
     assert "--timeout" not in shown
 
