@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from logctl.admin.changes.registry import RegisteredChange, changes
-from logctl.admin.changes.resource_kinds import Estimator, resource_kind
+from logctl.admin.changes.resource_kinds import Estimator, kind_modules, resource_kind
+from logctl.admin.effects.estimators import ESTIMATORS
 
 THROTTLE = "it changes only the speed of moves; a rate that would stop them is a warning of the plan"
 BOTH_CLUSTERS = "its losses are read from both clusters while it is planned, and are in the plan's steps and warnings"
@@ -37,7 +38,7 @@ WITHOUT_CONSEQUENCES = {
 
 def assessors_of(change: RegisteredChange) -> set[Estimator]:
     kinds = {action.partition(".")[0] for action in change.actions.split()}
-    return {assess for kind in kinds for assess in resource_kind(kind).consequences}
+    return {assess for kind in kinds for assess in ESTIMATORS.get(kind, resource_kind(kind).consequences)}
 
 
 def test_every_change_has_consequences_or_a_reason() -> None:
@@ -45,3 +46,7 @@ def test_every_change_has_consequences_or_a_reason() -> None:
         change.name for change in changes() if not (assessors_of(change) or change.name in WITHOUT_CONSEQUENCES)
     ] == []
     assert WITHOUT_CONSEQUENCES.keys() <= {change.name for change in changes()}
+
+
+def test_the_kinds_with_wide_consequences_are_those_with_listed_estimators():
+    assert {kind for kind in kind_modules() if resource_kind(kind).has_wide_consequences} == ESTIMATORS.keys()
