@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
 from typing import Literal, NamedTuple
 
 from logctl.admin.contexts.known_hosts import HostKey
 from logctl.admin.listings.wording import last_lines
-from logctl.common.errors import LogctlError
+from logctl.common.errors import LogctlError, OperationFailed
 
 StreamName = Literal["stdout", "stderr"]
 
@@ -71,3 +72,19 @@ class RemoteFailed(NamedTuple):
 
 
 RemoteEvent = RemoteOutput | RemoteProgress | RemoteDone | RemoteKey | RemoteFailed
+
+
+def last_event(events: Generator[RemoteEvent, None, None]) -> RemoteDone:
+    """The end of a command on one machine. Raises what failed."""
+    for event in events:
+        if isinstance(event, RemoteFailed):
+            raise event.error
+        if isinstance(event, RemoteDone):
+            return event
+    raise AssertionError("every host has a last event")
+
+
+def refuse_failure(done: RemoteDone, what: str) -> None:
+    """Raise OperationFailed unless the exit code is 0. `what`: 'cannot restart kafka.service'."""
+    if done.code:
+        raise OperationFailed(f"{done.host}: {what}: {done.complaint or f'exit code {done.code}'}")

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.remote.events import RemoteDone, RemoteFailed
+from logctl.admin.remote.events import last_event
 from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.nodes import RemoteNodes
@@ -36,15 +36,12 @@ class ServiceEnded(OperationFailed):
 
 def _probe(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> tuple[str, list[str]]:
     """The id of the service's process, '0' without a process; and the listeners that accept connections."""
-    for event in nodes.run(
-        [host.name], ["python3", "-c", script_text("listeners"), host.service, json.dumps(listeners)]
-    ):
-        if isinstance(event, RemoteFailed):
-            raise event.error
-        if isinstance(event, RemoteDone) and not event.code:
-            pid, listening = json.loads(event.stdout)
-            return pid, listening
-    raise OperationFailed(f"{host.name}: cannot read the state of systemd unit {host.service}")
+    command = ["python3", "-c", script_text("listeners"), host.service, json.dumps(listeners)]
+    done = last_event(nodes.run([host.name], command))
+    if done.code:
+        raise OperationFailed(f"{host.name}: cannot read the state of systemd unit {host.service}")
+    pid, listening = json.loads(done.stdout)
+    return pid, listening
 
 
 def refuse_taken_ports(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.remote.machines import last_event
+from logctl.admin.remote.events import last_event
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.common.errors import Declined

@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.build_history import BuildHistory
-from logctl.admin.remote.events import RemoteDone, RemoteFailed
+from logctl.admin.remote.events import RemoteDone, RemoteFailed, last_event
 from logctl.admin.remote.executable import DESCRIBING_FILES, ExecutableBuild, build_from, digest_of
-from logctl.admin.remote.machines import answer_of, last_event, run_script
+from logctl.admin.remote.machines import answer_of, run_script
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text

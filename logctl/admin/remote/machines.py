@@ -11,7 +11,7 @@ from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Prog
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory
 from logctl.admin.contexts.session import Session
-from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteProgress
+from logctl.admin.remote.events import RemoteDone, RemoteFailed, RemoteProgress, last_event, refuse_failure
 from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.file_edits import Edits, edit_settings, edit_unit
 from logctl.admin.remote.first_start import ServiceEnded, refuse_taken_ports, wait_until_listening
@@ -472,18 +472,3 @@ def _outcome(name: str, sentence: str) -> ExplainedOutcomes:
     outcomes = ExplainedOutcomes([Resource("machine", name)])
     outcomes.sentences[Resource("machine", name)] = sentence
     return outcomes
-
-
-def last_event(events: Generator[RemoteEvent, None, None]) -> RemoteDone:
-    """The end of a command on one machine. Raises what failed."""
-    for event in events:
-        if isinstance(event, RemoteFailed):
-            raise event.error
-        if isinstance(event, RemoteDone):
-            return event
-    raise AssertionError("every host has a last event")
-
-
-def refuse_failure(done: RemoteDone, what: str) -> None:
-    if done.code:
-        raise OperationFailed(f"{done.host}: {what}: {done.complaint or f'exit code {done.code}'}")

@@ -24,6 +24,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import cache, partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import Final, NamedTuple, Self
@@ -40,6 +41,7 @@ from logctl.admin.remote.events import (
     RemoteOutput,
     RemoteProgress,
     StreamName,
+    refuse_failure,
 )
 from logctl.admin.remote.kept import KeptOutput, Lines
 from logctl.client.deadline import Deadline
@@ -82,13 +84,13 @@ class _Question(NamedTuple):
 
 
 class _Task(NamedTuple):
-    """What is to be done on one host: a command, or without one a look at its host key. `finish` turns the end of the
-    command into the last event."""
+    """What is to be done on one host: a command, or without one a look at its host key. `check` raises if the
+    command has failed."""
 
     command: RemoteCommand | None = None
     tell_output: bool = True
     keep_bytes: int = 1 << 20
-    finish: Callable[[RemoteDone], RemoteEvent] = lambda done: done
+    check: Callable[[RemoteDone], None] = lambda done: None
 
 
 class RemoteNodes:
@@ -111,7 +113,7 @@ class RemoteNodes:
             )
         self.hosts = MappingProxyType(dict(hosts))
         self.known_hosts = known_hosts or KnownHosts()
-        self._ask = ask
+        self._ask = cache(ask)
         self._warn = warn
         self._warned: set[str] = set()
         self._at_once = at_once
@@ -119,7 +121,6 @@ class RemoteNodes:
         self._connections: dict[str, SshConnection] = {}
         self._locks: dict[str, threading.Lock] = {}
         self._lock = threading.Lock()
-        self._secrets: dict[str, str] = {}
         self._cancelled = threading.Event()
 
     def __enter__(self) -> Self:
@@ -181,7 +182,7 @@ class RemoteNodes:
         given_mode = "" if mode is None else f"{mode:o}"
         words = _WRITE, _absolute(target), given_mode, str(len(data)), owner or "", f"{new_mode:o}"
         script = RemoteCommand(words, sudo, data, f"write {target}")
-        task = _Task(script, False, finish=_checked(f"cannot write {target}"))
+        task = _Task(script, False, check=partial(refuse_failure, what=f"cannot write {target}"))
         return self._all(hosts, lambda host: task, timeout_s)
 
     def service(
@@ -192,8 +193,11 @@ class RemoteNodes:
             raise UsageError(f"unknown systemd service action {action!r}", f"valid actions: {', '.join(ACTIONS)}")
 
         def task(host: RemoteHost) -> _Task:
-            command = RemoteCommand(("systemctl", action, host.service), host.sudo and action != "status")
-            return _Task(command, finish=_checked(f"cannot {action} {host.service}") if action != "status" else _as_is)
+            words = "systemctl", action, host.service
+            if action == "status":
+                return _Task(RemoteCommand(words))
+            failure = f"cannot {action} {host.service}"
+            return _Task(RemoteCommand(words, host.sudo), check=partial(refuse_failure, what=failure))
 
         return self._all(hosts, task, timeout_s)
 
@@ -208,15 +212,14 @@ class RemoteNodes:
     ) -> Generator[RemoteEvent, None, None]:
         """The content of a file on each host, by default up to 16 MiB, as `stdout` of RemoteDone."""
 
-        def whole(done: RemoteDone) -> RemoteEvent:
+        def check(done: RemoteDone) -> None:
             if done.cut:
-                sentence = (
+                raise OperationFailed(
                     f"{done.host}: {path} is larger than {max_bytes >> 20} MiB, the limit for reading a remote file"
                 )
-                return RemoteFailed(done.host, OperationFailed(sentence))
-            return _checked(f"cannot read {path}")(done._replace(stdout=b"") if done.code else done)
+            refuse_failure(done._replace(stdout=b""), f"cannot read {path}")
 
-        task = _Task(RemoteCommand(("cat", "--", _absolute(path)), sudo), False, max_bytes, whole)
+        task = _Task(RemoteCommand(("cat", "--", _absolute(path)), sudo), False, max_bytes, check)
         return self._all(hosts, lambda host: task, timeout_s)
 
     def read_log(
@@ -242,7 +245,7 @@ class RemoteNodes:
         def task(host: RemoteHost) -> _Task:
             command = RemoteCommand(_log_command(host, lines, since_s, follow), host.sudo)
             failure = f"cannot read the log of service {host.service} with `{command.arguments[0]}`"
-            return _Task(command, finish=_checked(failure), keep_bytes=1 << 12)
+            return _Task(command, check=partial(refuse_failure, what=failure), keep_bytes=1 << 12)
 
         return self._all(names, task, FOREVER_S if follow else timeout_s)
 
@@ -290,12 +293,10 @@ class RemoteNodes:
 
     def _answer(self, purpose: str) -> str | LogctlError:
         """Each question is asked once; its answer holds for all hosts."""
-        if purpose not in self._secrets:
-            try:
-                self._secrets[purpose] = self._ask(purpose)
-            except LogctlError as error:
-                return error
-        return self._secrets[purpose]
+        try:
+            return self._ask(purpose)
+        except LogctlError as error:
+            return error
 
     # -- connections -------------------------------------------------------------------------------------------------
 
@@ -401,7 +402,9 @@ class _Work:
             if task.tell_output and rest:
                 self._tell(RemoteOutput(host.name, "stdout" if stream == "stdout" else "stderr", rest))
         out, errors = kept["stdout"], kept["stderr"]
-        return task.finish(RemoteDone(host.name, code, out.data(), errors.data(), out.cut or errors.cut))
+        done = RemoteDone(host.name, code, out.data(), errors.data(), out.cut or errors.cut)
+        task.check(done)
+        return done
 
     def _ask(self, purpose: str) -> str:
         question = _Question(purpose, queue.Queue())
@@ -431,22 +434,6 @@ class _Work:
 
 
 # -- small parts -------------------------------------------------------------------------------------------------------
-
-
-def _as_is(done: RemoteDone) -> RemoteEvent:
-    return done
-
-
-def _checked(what: str) -> Callable[[RemoteDone], RemoteEvent]:
-    """A last event that is a failure unless the exit code is 0. `what`: 'cannot restart kafka.service'."""
-
-    def event(done: RemoteDone) -> RemoteEvent:
-        if done.code == 0:
-            return done
-        reason = done.complaint or f"exit code {done.code}"
-        return RemoteFailed(done.host, OperationFailed(f"{done.host}: {what}: {reason}"))
-
-    return event
 
 
 def _log_command(host: RemoteHost, lines: int, since_s: float | None, follow: bool) -> tuple[str, ...]:

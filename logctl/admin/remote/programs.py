@@ -25,6 +25,7 @@ from logctl.admin.nodes.features import list_features
 from logctl.admin.nodes.restart import rolled
 from logctl.admin.nodes.tiered_switch import cluster_tiering
 from logctl.admin.remote.build_history import previous_build
+from logctl.admin.remote.events import last_event
 from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, digest_of, executable_at
 from logctl.admin.remote.file_edits import edit_unit, settings_in, unit_entries
 from logctl.admin.remote.machine_builds import (
@@ -35,7 +36,6 @@ from logctl.admin.remote.machine_builds import (
 )
 from logctl.admin.remote.machines import (
     KEEP_FILES,
-    last_event,
     machines_of,
     node_texts,
     observe_each,

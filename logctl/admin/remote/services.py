@@ -18,9 +18,10 @@ from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
+from logctl.admin.remote.events import last_event, refuse_failure
 from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.identity import verify_identity
-from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
+from logctl.admin.remote.machines import machines_of, observe_each
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import decommissioned, survey
 from logctl.client.deadline import Deadline

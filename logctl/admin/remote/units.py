@@ -18,8 +18,9 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.decommission import refuse_while_it_holds, wait_until_fenced
 from logctl.admin.nodes.join import wait_until_in
+from logctl.admin.remote.events import last_event
 from logctl.admin.remote.identity import verify_identity
-from logctl.admin.remote.machines import last_event, machines_of, query_machine, run_script
+from logctl.admin.remote.machines import machines_of, query_machine, run_script
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.node_settings import roles_in
 from logctl.admin.remote.nodes import RemoteNodes
