@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.build_history import BuildHistory
-from logctl.admin.remote.events import RemoteDone, RemoteFailed, last_event
+from logctl.admin.remote.events import last_event
 from logctl.admin.remote.executable import DESCRIBING_FILES, ExecutableBuild, build_from, digest_of
-from logctl.admin.remote.machines import answer_of, run_script
+from logctl.admin.remote.machines import query_machines, run_script
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
@@ -58,27 +58,15 @@ class SiteBuilds(NamedTuple):
         return names
 
 
-def site_builds(nodes: RemoteNodes, hosts: Sequence[RemoteHost], timeout_s: float = 60.0) -> SiteBuilds:
+def site_builds(nodes: RemoteNodes, hosts: Sequence[RemoteHost]) -> SiteBuilds:
     """Reads the builds of the machines; those with the same paths in parallel."""
-    groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
+    words: dict[str, tuple[str, ...]] = {}
     for host in hosts:
         places = places_of(host)
-        words = host.service, places.executable, places.previous, places.build_history, DESCRIBING_FILES.pattern
-        groups.setdefault((host.sudo, words), []).append(host.name)
-    answers: dict[str, dict[str, Any]] = {}
-    failures: dict[str, LogctlError] = {}
-    for (sudo, arguments), names in groups.items():
-        command = ["python3", "-c", script_text("builds"), "inspect", *arguments]
-        for event in nodes.run(names, command, sudo=sudo, timeout_s=timeout_s, label="read the node's builds"):
-            try:
-                if isinstance(event, RemoteFailed):
-                    raise event.error
-                if isinstance(event, RemoteDone):
-                    answers[event.host] = answer_of(event, nodes.hosts[event.host])
-            except LogctlError as error:
-                failures[event.host] = error
-    installed = (host.name for host in hosts if answers.get(host.name, {}).get("installed"))
-    return SiteBuilds({name: _machine(answers[name]) for name in installed}, failures)
+        paths = places.executable, places.previous, places.build_history
+        words[host.name] = script_text("builds"), "inspect", host.service, *paths, DESCRIBING_FILES.pattern
+    answers, failures = query_machines(nodes, words, lambda answer, host: answer, "read the node's builds")
+    return SiteBuilds({name: _machine(answer) for name, answer in answers.items() if answer.get("installed")}, failures)
 
 
 def _machine(answer: Mapping[str, Any]) -> MachineBuilds:

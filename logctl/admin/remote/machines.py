@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Generator, Mapping, Sequence
-from typing import Any, Final, NotRequired, TypedDict
+from typing import Any, Final, NotRequired, TypedDict, TypeVar
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
@@ -27,6 +27,7 @@ from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.local.secured_folder import ADMIN
 
 _SETUP_TIMEOUT_S: Final = 300.0
+_Answer = TypeVar("_Answer")
 
 
 KEEP_FILES: Final = """
@@ -231,10 +232,36 @@ def query_machine(nodes: RemoteNodes, host: RemoteHost, words: Sequence[str], de
     """Run a Python script with its arguments on the machine; returns the JSON that it prints."""
     command = ["python3", "-c", *words]
     events = nodes.run([host.name], command, sudo=host.sudo, timeout_s=max(0.1, deadline.left_s))
-    return answer_of(last_event(events), host)
+    return _answer_of(last_event(events), host)
 
 
-def answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
+def query_machines(
+    nodes: RemoteNodes,
+    words: Mapping[str, tuple[str, ...]],
+    parse: Callable[[dict[str, Any], RemoteHost], _Answer],
+    label: str,
+) -> tuple[dict[str, _Answer], dict[str, LogctlError]]:
+    """Do `query_machine` with the words of each named machine; machines with the same words run in parallel. Return
+    the parsed answers in the given order, and the failures."""
+    groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
+    for name, arguments in words.items():
+        groups.setdefault((nodes.hosts[name].sudo, arguments), []).append(name)
+    answers: dict[str, _Answer] = {}
+    failures: dict[str, LogctlError] = {}
+    for (sudo, arguments), names in groups.items():
+        for event in nodes.run(names, ["python3", "-c", *arguments], sudo=sudo, label=label):
+            host = nodes.hosts[event.host]
+            try:
+                if isinstance(event, RemoteFailed):
+                    raise event.error
+                if isinstance(event, RemoteDone):
+                    answers[host.name] = parse(_answer_of(event, host), host)
+            except LogctlError as error:
+                failures[host.name] = error
+    return {name: answers[name] for name in words if name in answers}, failures
+
+
+def _answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
     """The JSON that a Python script has printed. Raises OperationFailed."""
     if done.code == 127:
         raise OperationFailed(f"{done.host} has no python3", "install Python 3.11 or newer on the machine")

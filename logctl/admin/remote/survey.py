@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.contexts.inventory import UNITS, RemoteHost
-from logctl.admin.remote.events import RemoteDone, RemoteFailed
 from logctl.admin.remote.file_edits import settings_in
-from logctl.admin.remote.machines import answer_of
+from logctl.admin.remote.machines import query_machines
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
@@ -63,26 +62,13 @@ class SiteSurvey(NamedTuple):
 
 def survey(nodes: RemoteNodes, hosts: Sequence[RemoteHost], more_directories: Sequence[str] = ()) -> SiteSurvey:
     """Machines with the same paths are read in parallel."""
-    groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
+    words: dict[str, tuple[str, ...]] = {}
     for host in hosts:
         places = places_of(host)
         files = places.home, places.settings, places.removed_settings, places.unit, places.keystore, places.truststore
         directories = *data_directories(host), *directories_in(host.settings), *more_directories
-        groups.setdefault((host.sudo, (*files, *directories)), []).append(host.name)
-    machines: dict[str, MachineSurvey] = {}
-    failures: dict[str, LogctlError] = {}
-    for (sudo, paths), names in groups.items():
-        for event in nodes.run(
-            names, ["python3", "-c", script_text("survey"), *paths], sudo=sudo, label="read the node's files"
-        ):
-            try:
-                if isinstance(event, RemoteFailed):
-                    raise event.error
-                if isinstance(event, RemoteDone):
-                    machines[event.host] = _machine(event, nodes.hosts[event.host])
-            except LogctlError as error:
-                failures[event.host] = error
-    return SiteSurvey({host.name: machines[host.name] for host in hosts if host.name in machines}, failures)
+        words[host.name] = script_text("survey"), *files, *directories
+    return SiteSurvey(*query_machines(nodes, words, _machine, "read the node's files"))
 
 
 def survey_of(nodes: RemoteNodes, host: RemoteHost) -> MachineSurvey:
@@ -111,7 +97,7 @@ def decommissioned(host: RemoteHost) -> OperationFailed:
     )
 
 
-def _machine(done: RemoteDone, host: RemoteHost) -> MachineSurvey:
-    machine = MachineSurvey(**answer_of(done, host))
+def _machine(answer: Mapping[str, Any], host: RemoteHost) -> MachineSurvey:
+    machine = MachineSurvey(**answer)
     source = f"{host.name}:{places_of(host).settings}"
     return machine._replace(settings=settings_in(machine.settings_text or "", source))
