@@ -97,16 +97,7 @@ def _build_differences(hosts: Mapping[str, RemoteHost], builds: SiteBuilds) -> I
         if machine.needs_restart:
             values["running build"] = str(machine.running or "unknown")
         for entry, value in values.items():
-            yield {
-                "node": name,
-                "file": "executable",
-                "path": places_of(hosts[name]).executable,
-                "line": None,
-                "name": entry,
-                "machine": value,
-                "inventory": None,
-                "applied": False,
-            }
+            yield _row(name, "executable", places_of(hosts[name]).executable, (None, entry, value, None, False))
 
 
 def _without_decommissioned(session: Session, found: SiteSurvey) -> SiteSurvey:
@@ -136,34 +127,24 @@ def differences(host: RemoteHost, machine: MachineSurvey) -> Iterator[MachineDif
     ):
         missing: list[_Difference] = [(None, "(file)", None, path, True)]
         for line, name, present, wanted, applied in missing if text is None else compare(host, machine):
-            yield {
-                "node": host.name,
-                "file": file,
-                "path": path,
-                "line": line,
-                "name": name,
-                "machine": None if present is None else masked(name, present),
-                "inventory": None if wanted is None else masked(name, wanted),
-                "applied": applied,
-            }
+            shown, expected = (None if value is None else masked(name, value) for value in (present, wanted))
+            yield _row(host.name, file, path, (line, name, shown, expected, applied))
     directories = directories_in(machine.settings)
-    found = [(path, machine.directories[path], "formatted", True) for path in machine.unformatted(directories)]
-    found += [(path, f"mode {mode}", "mode 0700", False) for path, mode in machine.open_among(directories).items()]
-    for path, present, wanted, applied in found:
-        yield {
-            "node": host.name,
-            "file": "directory",
-            "path": path,
-            "line": None,
-            "name": path,
-            "machine": present,
-            "inventory": wanted,
-            "applied": applied,
-        }
+    for path in machine.unformatted(directories):
+        yield _row(host.name, "directory", path, (None, path, machine.directories[path], "formatted", True))
+    for path, mode in machine.open_among(directories).items():
+        yield _row(host.name, "directory", path, (None, path, f"mode {mode}", "mode 0700", False))
 
 
 _Difference = tuple[int | None, str, str | None, str | None, bool]
 """Line, name, the machine's value, the inventory's value, and whether an installation writes the latter."""
+
+
+def _row(node: str, file: str, path: str, difference: _Difference) -> MachineDifference:
+    line, name, present, wanted, applied = difference
+    return MachineDifference(
+        node=node, file=file, path=path, line=line, name=name, machine=present, inventory=wanted, applied=applied
+    )
 
 
 def _of_settings(host: RemoteHost, machine: MachineSurvey) -> Iterator[_Difference]:
