@@ -68,7 +68,7 @@ def give_votes(folder: Path, timeout_s: float, carry_out: CarryOut) -> None:
         return
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.join import wait_until_in
-    from logctl.admin.nodes.quorum_growth import Candidate, GrowQuorum
+    from logctl.admin.nodes.quorum_growth import Candidate, grow_quorum
     from logctl.client.deadline import Deadline
 
     candidates = []
@@ -82,7 +82,7 @@ def give_votes(folder: Path, timeout_s: float, carry_out: CarryOut) -> None:
         deadline = Deadline(timeout_s)
         for member in layout.members:
             wait_until_in(session.cluster, member.node_id, deadline)
-        carry_out(session.renewed(), GrowQuorum(candidates))
+        carry_out(session.renewed(), grow_quorum(candidates))
     save_layout(folder, layout.with_voters_in_log())
 
 

@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.features import ChangeFeatures
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, addition, voter
 
@@ -26,19 +27,12 @@ class Candidate(NamedTuple):
     listeners: tuple[str, ...]
 
 
-class GrowQuorum(NamedTuple):
+def grow_quorum(candidates: Sequence[Candidate]) -> Operation:
     """Have three nodes vote, or one where there are only two: two voters would both have to run. The candidates that do
     not vote yet get a vote in their order."""
+    wants = SnapshotRequest(resources=(QUORUM, KRAFT_VERSION, *(voter(one.node_id) for one in candidates)))
 
-    candidates: Sequence[Candidate]
-
-    def check(self) -> None:
-        """Nothing can be wrong before the cluster is asked."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(resources=(QUORUM, KRAFT_VERSION, *(voter(one.node_id) for one in self.candidates)))
-
-    def plan(self, snapshot: Snapshot) -> Plan:
+    def plan(snapshot: Snapshot) -> Plan:
         snapshot.raise_any_failure()
         changes: list[Change] = []
         steps: list[Step] = []
@@ -47,13 +41,15 @@ class GrowQuorum(NamedTuple):
             changes += raised.changes
             steps += raised.steps
         voting = set((snapshot.states[QUORUM] or {"voters": {}})["voters"])
-        known = voting | {str(one.node_id) for one in self.candidates}
+        known = voting | {str(one.node_id) for one in candidates}
         missing = (MOST_VOTERS if len(known) >= MOST_VOTERS else 1) - len(voting)
-        without = [one for one in self.candidates if str(one.node_id) not in voting]
+        without = [one for one in candidates if str(one.node_id) not in voting]
         for one in without[: max(0, missing)]:
             change, step = addition(one.node_id, one.directory_id, one.listeners)
             changes.append(change)
             steps.append(step)
         title = "add voters to the metadata quorum"
         notes = () if steps else ("no voter needs to be added to the metadata quorum",)
-        return Plan(title, tuple(changes), tuple(steps), notes, wants=self.wants())
+        return Plan(title, tuple(changes), tuple(steps), notes, wants=wants)
+
+    return StepOperation(wants, plan)

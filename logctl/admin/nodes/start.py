@@ -11,15 +11,17 @@ import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.admin.nodes.local_start import start_folder
 from logctl.client.deadline import Backoff, Deadline
@@ -52,11 +54,13 @@ class StartRequest(NamedTuple):
     def check(self) -> None:
         """The registry has checked the arguments."""
 
-    def resolve(self, session: Session) -> StartNodes:
+    def resolve(self, session: Session) -> Operation:
         """Raises UsageError for a node that is not on this machine."""
         here = local_nodes_of(session, self.data, self.node_ids, with_emptied=True)
         nodes = tuple(here[node_id] for node_id in dict.fromkeys(self.node_ids))
-        return StartNodes(nodes, (*_volume_warnings(nodes), *_majority_warnings(nodes, here.values())))
+        warnings = *_volume_warnings(nodes), *_majority_warnings(nodes, here.values())
+        wants = SnapshotRequest(resources=tuple(_resource(node.node_id, node.log_dir) for node in nodes))
+        return StepOperation(wants, partial(_plan, nodes, warnings, wants))
 
 
 def _volume_warnings(starting: Sequence[LocalNode]) -> list[str]:
@@ -78,33 +82,23 @@ def _majority_warnings(starting: Sequence[LocalNode], every: Iterable[LocalNode]
     )
 
 
-class StartNodes(NamedTuple):
-    nodes: tuple[LocalNode, ...]
-    warnings: tuple[str, ...] = ()
-
-    def check(self) -> None:
-        """The request has checked the arguments."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(resources=tuple(_resource(node.node_id, node.log_dir) for node in self.nodes))
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        changes, actions, notes, nodes = [], [], [], []
-        for node in self.nodes:
-            resource = _resource(node.node_id, node.log_dir)
-            before = snapshot.states[resource]
-            if before == _RUNNING:
-                notes.append(f"node {node.node_id} is already running")
-                continue
-            changes.append(Change(resource, before, _RUNNING))
-            actions.append(_action_text(node, before))
-            nodes.append({"node_id": node.node_id, "log_dir": node.log_dir})
-        title = f"start node{'s' if len(self.nodes) > 1 else ''} {', '.join(str(node.node_id) for node in self.nodes)}"
-        cluster_id = self.nodes[0].cluster_id
-        if not changes:
-            return Plan(title, notes=tuple(notes), cluster_id=cluster_id, wants=self.wants())
-        step = Step(start_nodes.name, "; ".join(actions), StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE)
-        return Plan(title, tuple(changes), (step,), tuple(notes), self.warnings, cluster_id, self.wants())
+def _plan(chosen: Sequence[LocalNode], warnings: tuple[str, ...], wants: SnapshotRequest, snapshot: Snapshot) -> Plan:
+    changes, actions, notes, nodes = [], [], [], []
+    for node in chosen:
+        resource = _resource(node.node_id, node.log_dir)
+        before = snapshot.states[resource]
+        if before == _RUNNING:
+            notes.append(f"node {node.node_id} is already running")
+            continue
+        changes.append(Change(resource, before, _RUNNING))
+        actions.append(_action_text(node, before))
+        nodes.append({"node_id": node.node_id, "log_dir": node.log_dir})
+    title = f"start node{'s' if len(chosen) > 1 else ''} {', '.join(str(node.node_id) for node in chosen)}"
+    cluster_id = chosen[0].cluster_id
+    if not changes:
+        return Plan(title, notes=tuple(notes), cluster_id=cluster_id, wants=wants)
+    step = Step(start_nodes.name, "; ".join(actions), StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE)
+    return Plan(title, tuple(changes), (step,), tuple(notes), warnings, cluster_id, wants)
 
 
 def _action_text(node: LocalNode, before: State) -> str:

@@ -46,7 +46,11 @@ from logctl.admin.remote.node_settings import (
     roles_in,
     with_listener_for_old_nodes,
 )
-from logctl.admin.remote.quorum_settings import QuorumSite, SiteVoterChange, present_voters, servers_edit
+from logctl.admin.remote.quorum_settings import (
+    present_voters,
+    servers_edit,
+    with_voter_settings,
+)
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError
@@ -99,12 +103,12 @@ class InstallRequest(NamedTuple):
             nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings, choice.histories
         )
         if any(node.vote_listener for node in nodes):
-            operation = SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))
+            operation = with_voter_settings(session, operation, tuple(host.name for host in chosen))
         if executable and choice.upgraded:
-            from logctl.admin.remote.install_upgrade import InstallWithoutUpgrade, with_upgrade
+            from logctl.admin.remote.install_upgrade import with_upgrade, without_upgrade
 
             if not self.may_restart:
-                return InstallWithoutUpgrade(operation, f"the restart of {', '.join(choice.upgraded)} needs -y")
+                return without_upgrade(operation, f"the restart of {', '.join(choice.upgraded)} needs -y")
             return with_upgrade(session, operation, choice.upgraded, executable)
         return operation
 

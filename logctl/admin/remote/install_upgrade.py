@@ -3,57 +3,39 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from functools import partial
 
 from logctl.admin.changes.operation import Operation, Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.executable import LogctlExecutable
-from logctl.admin.remote.programs import ProgramChoice, ReplacePrograms, replacement
+from logctl.admin.remote.programs import ProgramChoice, replacement
 from logctl.admin.remote.services import inventory_nodes
 from logctl.common.errors import Cancelled, Declined, LogctlError
 
 
-class InstallAndUpgrade(NamedTuple):
-    """An installation followed by an upgrade, whose restarts also put the changed settings into effect."""
-
-    installation: Operation
-    upgrade: ReplacePrograms
-
-    def check(self) -> None:
-        self.installation.check()
-        self.upgrade.check()
-
-    def wants(self) -> SnapshotRequest:
-        return self.upgrade.wants()._replace(resources=self.installation.wants().resources)
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        try:
-            upgrade = self.upgrade.plan(snapshot)
-        except Declined as error:
-            return InstallWithoutUpgrade(self.installation, error.message).plan(snapshot)
-        installation = self.installation.plan(snapshot)
-        plan = merge_plans(installation.title, (installation._replace(notes=()), upgrade), installation.cluster_id)
-        return plan._replace(wants=SnapshotRequest(resources=(*installation.wants.resources, *upgrade.wants.resources)))
+def _combined_plan(installation: Operation, upgrade: Operation, snapshot: Snapshot) -> Plan:
+    """Plan an installation followed by an upgrade, whose restarts also put the changed settings into effect."""
+    try:
+        restarts = upgrade.plan(snapshot)
+    except Declined as error:
+        return without_upgrade(installation, error.message).plan(snapshot)
+    files = installation.plan(snapshot)
+    plan = merge_plans(files.title, (files._replace(notes=()), restarts), files.cluster_id)
+    return plan._replace(wants=SnapshotRequest(resources=(*files.wants.resources, *restarts.wants.resources)))
 
 
-class InstallWithoutUpgrade(NamedTuple):
-    """An installation that warns that running nodes keep their build, and gives the `reason`."""
+def without_upgrade(installation: Operation, reason: str) -> Operation:
+    """Return the installation with a warning that running nodes keep their build, which gives the `reason`."""
 
-    installation: Operation
-    reason: str
-
-    def check(self) -> None:
-        self.installation.check()
-
-    def wants(self) -> SnapshotRequest:
-        return self.installation.wants()
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        plan = self.installation.plan(snapshot)
-        warning = f"running nodes keep their executable: {self.reason}; change it with `logctl node upgrade`"
+    def warned(snapshot: Snapshot) -> Plan:
+        plan = installation.plan(snapshot)
+        warning = f"running nodes keep their executable: {reason}; change it with `logctl node upgrade`"
         return plan._replace(warnings=(*plan.warnings, warning))
+
+    return StepOperation(installation.wants(), warned)
 
 
 def with_upgrade(
@@ -62,10 +44,12 @@ def with_upgrade(
     """Add the upgrade of the named machines to an installation, or a warning if `node upgrade` would refuse."""
     try:
         nodes = inventory_nodes(session, names, RollingOptions(blocking=False))
-        return InstallAndUpgrade(installation, replacement(session, nodes, ProgramChoice(executable)))
+        upgrade = replacement(session, nodes, ProgramChoice(executable))
+        wants = upgrade.wants()._replace(resources=installation.wants().resources)
+        return StepOperation(wants, partial(_combined_plan, installation, upgrade))
     except Cancelled:
         raise
     except LogctlError as error:
-        return InstallWithoutUpgrade(installation, error.message)
+        return without_upgrade(installation, error.message)
     finally:
         session.deadline.renew()

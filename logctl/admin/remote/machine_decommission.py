@@ -29,7 +29,7 @@ from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.node_settings import controller_listener, inventory_edits, roles_in
 from logctl.admin.remote.quorum_settings import ROLE_SETTINGS, QuorumSite, edit_step
-from logctl.admin.remote.services import InventoryNodes, RestartServices, inventory_nodes
+from logctl.admin.remote.services import InventoryNodes, inventory_nodes, services_restart
 from logctl.admin.remote.survey import refuse_other_service
 from logctl.admin.remote.units import (
     OUT_OF_USE,
@@ -109,7 +109,7 @@ class MachineDecommission(NamedTuple):
         for spare in self.spares:
             [host] = spare.hosts
             try:
-                restart = RestartServices(spare).plan(snapshot if checks_restart else snapshot._replace(topics={}))
+                restart = services_restart(spare).plan(snapshot if checks_restart else snapshot._replace(topics={}))
             except Declined as refusal:
                 refusals.append(f"{host.name} does not take over the vote, which needs a restart: {refusal.message}")
                 continue

@@ -30,11 +30,11 @@ class AnyNodeStart(NamedTuple):
         if listed.keys().isdisjoint(self.local.node_ids):
             return self.local.resolve(session)
         from logctl.admin.contexts.inventory import select
-        from logctl.admin.remote.units import StartUnits
+        from logctl.admin.remote.units import units_start
 
         hosts = {host.name: host for host in listed.values()}
         names = select(hosts, list(map(str, self.local.node_ids)))
-        return StartUnits(tuple(hosts[name] for name in names), session.expected_cluster_id)
+        return units_start(tuple(hosts[name] for name in names), session.expected_cluster_id)
 
 
 class AnyNodeDecommission(NamedTuple):
@@ -64,6 +64,6 @@ class VoterChange(NamedTuple):
     def resolve(self, session: Session) -> Operation:
         if not _listed_nodes(session):
             return self.operation
-        from logctl.admin.remote.quorum_settings import QuorumSite, SiteVoterChange
+        from logctl.admin.remote.quorum_settings import with_voter_settings
 
-        return SiteVoterChange(self.operation, QuorumSite.read(session))
+        return with_voter_settings(session, self.operation)

@@ -15,9 +15,10 @@ from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.review import StepOperation
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.file_edits import Edits, edit_settings
 from logctl.admin.remote.joining import has_listening_server
@@ -132,21 +133,11 @@ class QuorumSite(NamedTuple):
         )
 
 
-class SiteVoterChange(NamedTuple):
-    """An operation that may change the voters. `left_out`: the machines whose files the operation writes itself."""
-
-    operation: Operation
-    site: QuorumSite
-    left_out: tuple[str, ...] = ()
-
-    def check(self) -> None:
-        self.operation.check()
-
-    def wants(self) -> SnapshotRequest:
-        return self.operation.wants()
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        return self.site.refreshed(self.operation.plan(snapshot), self.left_out)
+def with_voter_settings(session: Session, operation: Operation, left_out: Collection[str] = ()) -> Operation:
+    """Extend a checked operation that may change the voters. `left_out`: the machines whose files the operation writes
+    itself."""
+    site = QuorumSite.read(session)
+    return StepOperation(operation.wants(), lambda snapshot: site.refreshed(operation.plan(snapshot), left_out))
 
 
 def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -33,7 +33,7 @@ from logctl.admin.remote.node_files import EngineFlags, places_of
 from logctl.admin.remote.node_settings import host_names, is_secured, tls_listeners
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
-from logctl.admin.remote.services import RestartServices, host_named, inventory_nodes, service_run
+from logctl.admin.remote.services import host_named, inventory_nodes, service_run, services_restart
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
 from logctl.client.deadline import Backoff, Deadline
@@ -88,9 +88,9 @@ class RenewalRequest(NamedTuple):
         restart = self._restart(session, stale) if stale else None
         return _Renewal(renewed, security, self.days, restart, security.expiry_warnings(self.days))
 
-    def _restart(self, session: Session, names: list[str]) -> RestartServices:
+    def _restart(self, session: Session, names: list[str]) -> Operation:
         try:
-            return RestartServices(inventory_nodes(session, names, self.options))
+            return services_restart(inventory_nodes(session, names, self.options))
         except (Unreachable, DeadlineExceeded, AccessDenied) as error:
             error.hint = (
                 "if the nodes' certificates have expired, run `logctl node renew-certificates --no-restart`, "
@@ -137,7 +137,7 @@ class _Renewal(NamedTuple):
     nodes: tuple[_RenewedNode, ...]
     security: SiteSecurity
     days: int
-    restart: RestartServices | None
+    restart: Operation | None
     expiry_warnings: tuple[str, ...]
 
     def check(self) -> None:

@@ -68,9 +68,9 @@ class RollingRestart(NamedTuple):
     def resolve(self, session: Session) -> Operation:
         if not self.target.is_remote(session):
             return self.target.local(session)
-        from logctl.admin.remote.services import RestartServices
+        from logctl.admin.remote.services import services_restart
 
-        return RestartServices(self.target.remote(session), self.command)
+        return services_restart(self.target.remote(session), self.command)
 
 
 class EngineSwitch(NamedTuple):

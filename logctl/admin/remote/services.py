@@ -12,10 +12,11 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
-from logctl.admin.changes.operation import Plan, Risk, Step
+from logctl.admin.changes.operation import Operation, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.events import last_event, refuse_failure
@@ -174,30 +175,20 @@ def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: boo
     return [host for host in hosts if host.node_id in facts.members | facts.observers]
 
 
-class RestartServices(NamedTuple):
+def services_restart(nodes: InventoryNodes, command: Sequence[str] = ()) -> Operation:
     """`command` runs on each machine before its restart."""
+    steps = tuple(_restart_step(nodes, host, command) for host in nodes.hosts)
+    title = f"restart {', '.join(host.name for host in nodes.hosts)}"
+    return StepOperation(SnapshotRequest(None), lambda snapshot: restart_plan(title, steps, nodes.warnings(snapshot)))
 
-    nodes: InventoryNodes
-    command: tuple[str, ...] = ()
 
-    def check(self) -> None:
-        """The request has checked the arguments."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(None)
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        steps = tuple(map(self._step, self.nodes.hosts))
-        title = f"restart {', '.join(host.name for host in self.nodes.hosts)}"
-        return restart_plan(title, steps, self.nodes.warnings(snapshot))
-
-    def _step(self, host: RemoteHost) -> Step:
-        since = self.nodes.runs[host.name]
-        rolling = self.nodes.arguments(host)
-        arguments: RestartServiceArguments = {**rolling, "since": since, "command": list(self.command)}
-        first = f"run `{shlex.join(self.command)}`{' as root' if host.sudo else ''}, " if self.command else ""
-        sentence = f"{first}restart {self.nodes.name(host)}, and wait until its replicas are in sync"
-        return Step(restart_service.name, sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
+def _restart_step(nodes: InventoryNodes, host: RemoteHost, command: Sequence[str]) -> Step:
+    since = nodes.runs[host.name]
+    rolling = nodes.arguments(host)
+    arguments: RestartServiceArguments = {**rolling, "since": since, "command": list(command)}
+    first = f"run `{shlex.join(command)}`{' as root' if host.sudo else ''}, " if command else ""
+    sentence = f"{first}restart {nodes.name(host)}, and wait until its replicas are in sync"
+    return Step(restart_service.name, sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
 
 
 def _resource(name: str, since: str) -> Resource:

@@ -8,14 +8,15 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from typing import Final, NamedTuple, TypedDict
+from typing import Final, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.decommission import refuse_while_it_holds, wait_until_fenced
 from logctl.admin.nodes.join import wait_until_in
 from logctl.admin.remote.events import last_event
@@ -101,21 +102,13 @@ def observe_units(session: Session, names: tuple[str, ...]) -> ObservedStates:
 # -- starting ----------------------------------------------------------------------------------------------------------
 
 
-class StartUnits(NamedTuple):
+def units_start(hosts: Sequence[RemoteHost], cluster_id: str | None) -> Operation:
     """Needs no broker. All units start in one step, because no node is ready before a majority of the voters runs."""
+    wants = SnapshotRequest(resources=tuple(unit_of(host.name) for host in hosts))
 
-    hosts: tuple[RemoteHost, ...]
-    cluster_id: str | None
-
-    def check(self) -> None:
-        """The request has checked the arguments."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(resources=tuple(unit_of(host.name) for host in self.hosts))
-
-    def plan(self, snapshot: Snapshot) -> Plan:
+    def plan(snapshot: Snapshot) -> Plan:
         changes, sentences, notes, warnings = [], [], [], []
-        for host in self.hosts:
+        for host in hosts:
             state = snapshot.states[unit_of(host.name)] or {}
             if state.get("running"):
                 notes.append(f"node {host.node_id} on {host.name} is already running")
@@ -128,8 +121,10 @@ class StartUnits(NamedTuple):
             sentences.append(f"start node {host.node_id} on {host.name} ({host.service})")
         arguments: StartUnitsArguments = {"nodes": [change.resource.name for change in changes]}
         steps = (Step(start_units.name, "; ".join(sentences), arguments, Risk.SAFE),) if changes else ()
-        title = f"start {', '.join(host.name for host in self.hosts)}"
-        return Plan(title, tuple(changes), steps, tuple(notes), tuple(warnings), self.cluster_id, self.wants())
+        title = f"start {', '.join(host.name for host in hosts)}"
+        return Plan(title, tuple(changes), steps, tuple(notes), tuple(warnings), cluster_id, wants)
+
+    return StepOperation(wants, plan)
 
 
 @action("unit.start")

@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Progressed, RunningAction
-from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
+from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names
@@ -64,7 +64,7 @@ class RepairRequest(NamedTuple):
     def check(self) -> None:
         """The store's URL and settings are checked when it is opened."""
 
-    def resolve(self, session: Session) -> RepairSegments:
+    def resolve(self, session: Session) -> ReadyPlan:
         session.cluster.refresh(session.deadline)
         if not session.cluster.offers("RepairRemoteSegment"):
             hint = "only nodes of logctl can; upgrade them, or restore the objects from a backup"
@@ -84,7 +84,7 @@ class RepairRequest(NamedTuple):
             hint = _NO_COPY_HINT if faulty else "`logctl tier verify` lists all findings"
             raise OperationFailed(f"nothing can be repaired: {'; '.join(_shown(lines))}", hint)
         checked = sum(row["segments"] for row in rows)
-        return RepairSegments(self._replace(url=url_of(url)), store.url, checked, faulty, left)
+        return ReadyPlan(_plan(self._replace(url=url_of(url)), store.url, checked, faulty, left))
 
 
 class _LocalLogs:
@@ -103,45 +103,33 @@ class _LocalLogs:
         return [node for node, start in starts.items() if start <= segment.start_offset]
 
 
-class RepairSegments(NamedTuple):
-    """`shown_url` has no parameters. `left`: sentences about findings that an upload cannot repair."""
-
-    request: RepairRequest
-    shown_url: str
-    checked_count: int
-    faulty: Sequence[_FaultySegment]
-    left: Sequence[str]
-
-    def check(self) -> None:
-        """Resolving has checked the arguments."""
-
-    def wants(self) -> SnapshotRequest:
-        return SnapshotRequest()
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        title, request = "repair remote segments", self.request
-        unread = "the content of segments that no broker has any more was not checked; --read-all reads them too"
-        warnings = () if request.read_all else (unread,)
-        if not self.faulty:
-            note = f"no missing or damaged object in {counted(self.checked_count, 'remote segment')}"
-            return Plan(title, notes=(note,), warnings=warnings)
-        held = [one.segment for one in self.faulty if one.holders]
-        left = [*(_line(one) for one in self.faulty if not one.holders), *self.left]
-        arguments: UploadArguments = {
-            "url": request.url or "",
-            "store_settings": dict(request.store_settings),
-            "segments": list(map(_document, held)),
-            "left": left,
-        }
-        size = size_text(sum(segment.size_bytes for segment in held))
-        sentence = f"replace the faulty objects of {counted(len(held), 'segment')} ({size}) in {self.shown_url}"
-        return Plan(
-            title,
-            (Change(_RESOURCE, None, {BY_STEP: True}),),
-            (Step(_upload.name, sentence, arguments, about=(_RESOURCE,)),),
-            warnings=(*(f"cannot be repaired: {line}" for line in _shown(left)), *warnings),
-            summary=tuple(_shown([_line(one) for one in self.faulty if one.holders])),
-        )
+def _plan(
+    request: RepairRequest, shown_url: str, checked_count: int, faulty: Sequence[_FaultySegment], others: Sequence[str]
+) -> Plan:
+    """`shown_url` has no parameters. `others`: sentences about findings that an upload cannot repair."""
+    title = "repair remote segments"
+    unread = "the content of segments that no broker has any more was not checked; --read-all reads them too"
+    warnings = () if request.read_all else (unread,)
+    if not faulty:
+        note = f"no missing or damaged object in {counted(checked_count, 'remote segment')}"
+        return Plan(title, notes=(note,), warnings=warnings)
+    held = [one.segment for one in faulty if one.holders]
+    left = [*(_line(one) for one in faulty if not one.holders), *others]
+    arguments: UploadArguments = {
+        "url": request.url or "",
+        "store_settings": dict(request.store_settings),
+        "segments": list(map(_document, held)),
+        "left": left,
+    }
+    size = size_text(sum(segment.size_bytes for segment in held))
+    sentence = f"replace the faulty objects of {counted(len(held), 'segment')} ({size}) in {shown_url}"
+    return Plan(
+        title,
+        (Change(_RESOURCE, None, {BY_STEP: True}),),
+        (Step(_upload.name, sentence, arguments, about=(_RESOURCE,)),),
+        warnings=(*(f"cannot be repaired: {line}" for line in _shown(left)), *warnings),
+        summary=tuple(_shown([_line(one) for one in faulty if one.holders])),
+    )
 
 
 def _name(segment: RemoteSegment) -> str:
