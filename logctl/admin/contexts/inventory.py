@@ -74,6 +74,11 @@ def hosts_of(context: Context) -> dict[str, RemoteHost]:
     return {name: _host(name, fields) for name, fields in merged_fields(context).items()}
 
 
+def node_hosts(context: Context | None) -> list[RemoteHost]:
+    """The machines that have a node_id; none without a context."""
+    return [host for host in hosts_of(context).values() if host.node_id is not None] if context else []
+
+
 def merged_fields(context: Context) -> dict[str, dict[str, Any]]:
     """The fields of each machine as the file states them, merged with `node_defaults`."""
     return {name: _merged(context.node_defaults, fields) for name, fields in context.nodes.items()}
@@ -87,29 +92,21 @@ def _host(name: str, fields: Mapping[str, Any]) -> RemoteHost:
     engine = fields.get("engine", "logctl")
     service = fields.get("service", UNITS[engine])
     destination = SshDestination(fields.get("host", name), fields.get("user"), int(fields.get("port", 0)) or None)
-    found = ssh_host(destination)
-    return RemoteHost(
-        name,
-        found.host,
-        found.port,
-        found.user,
-        os.path.expanduser(fields["key"]) if "key" in fields else None,
-        fields.get("jump", found.jump),
-        FLAGS[fields.get("sudo", "no")],
-        engine,
-        service if "." in service else f"{service}.service",
-        tuple(fields.get("directories", ())),
-        fields.get("log"),
-        int(fields["node_id"]) if "node_id" in fields else None,
-        fields.get("home", "/opt/logctl"),
-        found.identities,
+    machine = _configured(name, destination)
+    return machine._replace(
+        key=os.path.expanduser(fields["key"]) if "key" in fields else None,
+        jump=fields.get("jump", machine.jump),
+        sudo=FLAGS[fields.get("sudo", "no")],
+        engine=engine,
+        service=service if "." in service else f"{service}.service",
+        directories=tuple(fields.get("directories", ())),
+        log=fields.get("log"),
+        node_id=int(fields["node_id"]) if "node_id" in fields else None,
+        home=fields.get("home", machine.home),
         rack=fields.get("rack", ""),
         roles=tuple(role for role in ROLES if role in fields.get("roles", ())),
         listeners=tuple(fields.get("listeners", ())),
         settings={name: value.strip() for name, value in fields["settings"].items()},
-        ssh=found.options,
-        known_hosts_files=found.known_hosts_files,
-        destination=destination,
     )
 
 
@@ -124,14 +121,19 @@ def jump_host(text: str, hosts: Mapping[str, RemoteHost]) -> RemoteHost:
         raise UsageError(
             f"{text!r} is not a valid jump host", "write the jump host as [USER@]HOST[:PORT] in ~/.ssh/config"
         )
-    destination = SshDestination(named[2].strip("[]"), named[1], int(named[3] or 0) or None)
+    machine = _configured(text, SshDestination(named[2].strip("[]"), named[1], int(named[3] or 0) or None))
+    return machine._replace(jump=before or machine.jump)
+
+
+def _configured(name: str, destination: SshDestination) -> RemoteHost:
+    """The machine as the SSH configuration describes it."""
     found = ssh_host(destination)
     return RemoteHost(
-        text,
+        name,
         found.host,
         found.port,
         found.user,
-        jump=before or found.jump,
+        jump=found.jump,
         identities=found.identities,
         ssh=found.options,
         known_hosts_files=found.known_hosts_files,

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.contexts.contexts import Context
-from logctl.admin.contexts.inventory import RemoteHost, hosts_of
+from logctl.admin.contexts.inventory import RemoteHost, node_hosts
 from logctl.client.connection.client import parse_addresses
 from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
@@ -21,7 +21,7 @@ def client_addresses(context: Context, bootstrap: Sequence[Address], protocol: s
     Listeners differ in their security, so each machine is asked at the listener that the bootstrap servers belong to,
     else at the listener named as the client's protocol, else at its first listener for clients.
     """
-    hosts = [host for host in hosts_of(context).values() if host.node_id is not None and host.roles != ("controller",)]
+    hosts = [host for host in node_hosts(context) if host.roles != ("controller",)]
     listeners = [_client_listeners(host) for host in hosts]
     used = [name for by_name in listeners for name, address in by_name.items() if address in bootstrap]
     machines = {name for host in hosts for name in (host.name, host.host)}

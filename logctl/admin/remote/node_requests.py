@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.admin.contexts.inventory import RemoteHost, hosts_of
+from logctl.admin.contexts.inventory import RemoteHost, node_hosts
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -13,10 +13,8 @@ if TYPE_CHECKING:
     from logctl.admin.nodes.start import StartRequest
 
 
-def _listed_nodes(session: Session) -> dict[int, RemoteHost]:
-    context = session.connection_settings.context
-    hosts = hosts_of(context).values() if context is not None else ()
-    return {host.node_id: host for host in hosts if host.node_id is not None}
+def _listed_nodes(session: Session) -> dict[int | None, RemoteHost]:
+    return {host.node_id: host for host in node_hosts(session.connection_settings.context)}
 
 
 class AnyNodeStart(NamedTuple):

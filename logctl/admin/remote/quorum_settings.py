@@ -16,7 +16,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
-from logctl.admin.contexts.inventory import RemoteHost, hosts_of
+from logctl.admin.contexts.inventory import RemoteHost, node_hosts
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.review import StepOperation
 from logctl.admin.remote.events import last_event
@@ -94,11 +94,7 @@ class QuorumSite(NamedTuple):
 
     @classmethod
     def read(cls, session: Session) -> QuorumSite:
-        context = session.connection_settings.context
-        listed = hosts_of(context).values() if context is not None else ()
-        hosts = {host.name: host for host in listed if host.node_id is not None}
-        if not hosts:
-            return cls({}, SiteSurvey({}, {}), None)
+        hosts = {host.name: host for host in node_hosts(session.connection_settings.context)}
         with uncounted(session.deadline), machines_of(session) as nodes:
             found = survey(nodes, list(hosts.values()))
         return cls(hosts, found, present_voters(session))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.admin.contexts.inventory import hosts_of
+from logctl.admin.contexts.inventory import node_hosts
 from logctl.admin.nodes.engine_switch import SwitchLocalNodes
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.admin.nodes.rolling import RollingOptions
@@ -31,10 +31,7 @@ class RollingTarget(NamedTuple):
     ssh: bool = False
 
     def is_remote(self, session: Session) -> bool:
-        context = session.connection_settings.context
-        if self.ssh or self.data is not None or context is None:
-            return self.ssh
-        return any(host.node_id is not None for host in hosts_of(context).values())
+        return self.ssh or (self.data is None and bool(node_hosts(session.connection_settings.context)))
 
     def remote(self, session: Session) -> InventoryNodes:
         from logctl.admin.remote.services import inventory_nodes
