@@ -77,20 +77,9 @@ class Context(NamedTuple):
 
 
 _KNOWN: Final[dict[str, tuple[str, ...]]] = {
-    "bootstrap_servers": (),
-    "properties": (),
-    "command_config": (),
-    "cluster_id": (),
+    **{field: () for field in Context._fields if field != "name"},
     "colour": COLOURS,
     "guard": GUARDS,
-    "node_defaults": (),
-    "nodes": (),
-    "ssh": (),
-    "proxy": (),
-    "proxy_password": (),
-    "address_map": (),
-    "rules": (),
-    "backup_store": (),
 }
 
 

@@ -10,8 +10,8 @@ import os
 from typing import Final
 
 from logctl.admin.contexts.logins import TOKEN_COMMAND, LoginProperties
-from logctl.admin.contexts.properties import MergedProperties, from_file, from_flags
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
+from logctl.admin.contexts.properties import MergedProperties
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, property_sources
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login
@@ -33,9 +33,8 @@ def java_properties(target: ClusterTarget, found: ConnectionSettings, ask: Ask) 
     if found.access is None or found.protocol == "PLAINTEXT":
         return {}
     values = MergedProperties()
-    saved = of_context(found.context)[0] if found.context else []
-    file = from_file(target.command_config)[0] if target.command_config else []
-    for given in (*saved, *file, *from_flags(target.properties, target.secrets)):
+    saved, file, flags = property_sources(target, found.context)
+    for given in (*saved, *file, *flags):
         values.take(given)
     properties = {"security.protocol": found.protocol}
     if found.access.tls is not None:

@@ -224,19 +224,6 @@ def shown(name: str, value: str) -> str:
 # -- merged properties -------------------------------------------------------------------------------------------------
 
 
-def parse_properties(pairs: Iterable[str]) -> ClientProperties:
-    """The properties of -X only. Raises UsageError."""
-    return assemble(from_flags(pairs), _refuse_prompt)
-
-
-def _refuse_prompt(purpose: str) -> str:
-    raise UsageError(
-        "a secret is needed, but this command cannot prompt for one",
-        "give the secret's source as env:NAME or file:PATH",
-        where=purpose,
-    )
-
-
 def assemble(
     given: Iterable[Given], ask: Ask, warnings: Iterable[str] = (), bootstrap_servers: str = ""
 ) -> ClientProperties:

@@ -16,9 +16,9 @@ from __future__ import annotations
 import os
 from typing import Final, NamedTuple
 
-from logctl.admin.contexts.properties import Given, from_file, from_flags
+from logctl.admin.contexts.properties import Given
 from logctl.admin.contexts.property_names import ALIASES
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, property_sources
 from logctl.security.secret_sources import expanded
 
 _MASKS: Final = "logctl.mask"
@@ -39,7 +39,7 @@ class RecordSettings(NamedTuple):
 def record_settings(target: ClusterTarget, connection_settings: ConnectionSettings) -> RecordSettings:
     """Of the context in force, the file of --command-config and the flags, later ones over earlier ones. Raises
     UsageError."""
-    of_saved, of_file, of_flags = _sources(target, connection_settings)
+    of_saved, of_file, of_flags = property_sources(target, connection_settings.context)
     earlier = dict.fromkeys(_settings(given) for given in (of_saved, of_saved + of_file) if _words(given, _MASKS))
     return _settings(of_saved + of_file + of_flags)._replace(overridden=tuple(earlier))
 
@@ -69,14 +69,4 @@ def _words(given: list[Given], name: str) -> tuple[str, ...]:
 
 
 def _given(target: ClusterTarget, connection_settings: ConnectionSettings) -> list[Given]:
-    return [given for source in _sources(target, connection_settings) for given in source]
-
-
-def _sources(target: ClusterTarget, connection_settings: ConnectionSettings) -> list[list[Given]]:
-    """Return the properties of the context, of --command-config and of the flags."""
-    saved = of_context(connection_settings.context)[0] if connection_settings.context is not None else []
-    return [
-        saved,
-        from_file(target.command_config)[0] if target.command_config else [],
-        from_flags(target.properties, target.secrets),
-    ]
+    return [given for source in property_sources(target, connection_settings.context) for given in source]

@@ -21,11 +21,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from logctl.admin.command_nesting import run_command_of
-from logctl.admin.contexts.properties import Given, MergedProperties, from_file, from_flags, tls_settings
+from logctl.admin.contexts.properties import Given, MergedProperties, from_flags, tls_settings
 from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.service_kinds import KINDS, NoService
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, property_sources
 from logctl.admin.plugins import ServiceKind
 from logctl.client.deadline import Deadline
 from logctl.common.errors import UsageError
@@ -105,10 +105,7 @@ def service_settings(
     kind: ServiceKind, target: ClusterTarget, connection_settings: ConnectionSettings
 ) -> ServiceSettings:
     """The settings of context, --command-config, environment and flags. Raises UsageError."""
-    context = connection_settings.context
-    saved = _of_kind(kind, of_context(context)[0] if context is not None else ())
-    file = _of_kind(kind, from_file(target.command_config)[0] if target.command_config else ())
-    flags = _of_kind(kind, from_flags(target.properties, target.secrets))
+    saved, file, flags = (_of_kind(kind, given) for given in property_sources(target, connection_settings.context))
     saved_urls, file_urls = _urls_in(kind, saved), _urls_in(kind, file)
     urls = _overriding(kind, target) or file_urls or saved_urls
     is_of_context = set(urls) <= set(saved_urls)

@@ -265,6 +265,15 @@ def of_context(context: Context) -> tuple[list[Given], list[str]]:
     return [*file, *own], [*warnings, *more_warnings]
 
 
+def property_sources(target: ClusterTarget, context: Context | None) -> list[list[Given]]:
+    """Return the properties of the context, of --command-config and of the flags."""
+    from logctl.admin.contexts import properties
+
+    saved = of_context(context)[0] if context is not None else []
+    file = properties.from_file(target.command_config)[0] if target.command_config else []
+    return [saved, file, properties.from_flags(target.properties, target.secrets)]
+
+
 def address_in(given: Sequence[Given]) -> str:
     """Return the bootstrap servers that the properties name, or ''."""
     named = [one.value for one in given if one.name in ("bootstrap.servers", "metadata.broker.list")]

@@ -2,7 +2,8 @@
 
 import pytest
 
-from logctl.admin.contexts.properties import parse_properties
+from logctl.admin.contexts.properties import assemble, from_flags
+from logctl.admin.contexts.target import refuse_to_ask
 from logctl.common.errors import LogctlError
 from logctl.security.sasl.oauth import OAuthLogin, from_command
 
@@ -11,7 +12,10 @@ OAUTH = ["security.protocol=SASL_SSL", "sasl.mechanism=OAUTHBEARER"]
 
 def test_a_command_prints_the_token():
     given = [*OAUTH, "logctl.oauth.token.command=echo 'abc'", "sasl.oauthbearer.extensions=logicalCluster=lkc-1"]
-    assert parse_properties(given).login.dialogue("host").first() == b"n,,\1auth=Bearer abc\1logicalCluster=lkc-1\1\1"
+    assert (
+        assemble(from_flags(given), refuse_to_ask).login.dialogue("host").first()
+        == b"n,,\1auth=Bearer abc\1logicalCluster=lkc-1\1\1"
+    )
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ from threading import Thread
 import pytest
 from support.fakes.scripted import ScriptedBroker
 
-from logctl.admin.contexts.properties import parse_properties
-from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+from logctl.admin.contexts.properties import assemble, from_flags
+from logctl.admin.contexts.target import ClusterTarget, refuse_to_ask, resolve_connection
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied
@@ -50,7 +50,9 @@ def metadata_requests(monkeypatch, tmp_path):
 
 
 def message(host, *properties):
-    login = parse_properties(["security.protocol=SASL_SSL", "sasl.mechanism=AWS_MSK_IAM", *properties]).login
+    login = assemble(
+        from_flags(["security.protocol=SASL_SSL", "sasl.mechanism=AWS_MSK_IAM", *properties]), refuse_to_ask
+    ).login
     return json.loads(login.dialogue(host).first())
 
 
@@ -117,7 +119,7 @@ def test_a_limit_on_new_connections_is_waited_out(monkeypatch):
     refusal = SaslAuthenticateResponse(errors.SASL_AUTHENTICATION_FAILED, "[4f1c]: Too many connects")
     answers = [SaslAuthenticateResponse(), refusal, refusal]
     properties = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=AWS_MSK_IAM", "aws.region=eu-west-1"]
-    access = parse_properties([*properties, "aws.instance.metadata=true"]).access()
+    access = assemble(from_flags([*properties, "aws.instance.metadata=true"]), refuse_to_ask).access()
     with ScriptedBroker() as broker, Client(parse_addresses(broker.bootstrap), access=access) as client:
         broker.answer("SaslHandshake", lambda request, version: SaslHandshakeResponse())
         broker.answer("SaslAuthenticate", lambda request, version: answers.pop())

@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
-from logctl.admin.contexts.properties import ClientProperties, assemble, from_file, from_flags, parse_properties
+from logctl.admin.contexts.properties import ClientProperties, assemble, from_file, from_flags
 from logctl.admin.contexts.property_names import KNOWN_ELSEWHERE, USED
+from logctl.admin.contexts.target import refuse_to_ask
 from logctl.client.connection.client import parse_addresses
 from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
@@ -33,7 +34,9 @@ def from_text(folder: Path, text: str, flags: tuple[str, ...] = (), ask: Any = r
 
 
 def test_known_properties_are_taken() -> None:
-    found = parse_properties(["client.id=ops", "bootstrap.servers=a:1", "security.protocol=plaintext"])
+    found = assemble(
+        from_flags(["client.id=ops", "bootstrap.servers=a:1", "security.protocol=plaintext"]), refuse_to_ask
+    )
     assert found == ClientProperties("a:1", "ops")
 
 
@@ -53,13 +56,13 @@ def test_known_properties_are_taken() -> None:
 )
 def test_a_property_that_would_be_ignored_or_seen_is_refused(pair: str, complaint: str) -> None:
     with pytest.raises(UsageError, match=complaint) as caught:
-        parse_properties([pair])
+        assemble(from_flags([pair]), refuse_to_ask)
     assert "canary" not in f"{caught.value} {caught.value.hint}"
 
 
 def test_a_typing_mistake_gets_the_nearest_name() -> None:
     with pytest.raises(UsageError) as caught:
-        parse_properties(["ssl.trustore.location=x"])
+        assemble(from_flags(["ssl.trustore.location=x"]), refuse_to_ask)
     assert "ssl.truststore.location" in caught.value.hint
 
 
@@ -275,13 +278,13 @@ def test_addresses_are_read_in_order_and_once() -> None:
 
 def test_a_protocol_may_stand_in_front_of_an_address() -> None:
     assert parse_addresses("SASL_SSL://a:1,EXTERNAL://[::1]:2") == [Address("a", 1), Address("::1", 2)]
-    assert parse_properties(["bootstrap.servers=SSL://a:1"]).protocol == "SSL"
-    assert parse_properties(["bootstrap.servers=EXTERNAL://a:1"]).protocol == "PLAINTEXT"
+    assert assemble(from_flags(["bootstrap.servers=SSL://a:1"]), refuse_to_ask).protocol == "SSL"
+    assert assemble(from_flags(["bootstrap.servers=EXTERNAL://a:1"]), refuse_to_ask).protocol == "PLAINTEXT"
     assert assemble(from_flags(["bootstrap.servers=b:1"]), refuse_prompt, (), "SSL://a:1").protocol == "SSL"
 
 
 def test_security_protocol_wins_over_what_stands_in_front_of_the_address() -> None:
-    found = parse_properties(["bootstrap.servers=SASL_SSL://a:1", "security.protocol=SSL"])
+    found = assemble(from_flags(["bootstrap.servers=SASL_SSL://a:1", "security.protocol=SSL"]), refuse_to_ask)
     assert found.protocol == "SSL"
     assert found.warnings == (
         "the bootstrap address begins with SASL_SSL://, but security.protocol=SSL takes precedence",
