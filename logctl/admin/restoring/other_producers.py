@@ -21,10 +21,10 @@ class OtherProducer(OperationFailed):
     journal_code = "other-producer"
 
 
-def producers_between(
+def batches_between(
     cluster: Cluster, place: TopicPartition, span: tuple[int, int], deadline: Deadline
-) -> Iterator[int]:
-    """Yield the producer id of each batch of records between two offsets, whether it is committed or not."""
+) -> Iterator[memoryview]:
+    """Yield the unchecked batches that the leader serves for these offsets; later batches may follow."""
     if span[0] >= span[1]:
         return
     topic, number = place
@@ -35,9 +35,16 @@ def producers_between(
     for event in reader.batches():
         if isinstance(event, PartitionUnreadable):
             raise event.error
-        for header in map(read_header, event.batches if isinstance(event, Batches) else ()):
-            if not header.is_control and header.base_offset < span[1]:
-                yield header.producer_id
+        yield from event.batches if isinstance(event, Batches) else ()
+
+
+def producers_between(
+    cluster: Cluster, place: TopicPartition, span: tuple[int, int], deadline: Deadline
+) -> Iterator[int]:
+    """Yield the producer id of each batch of records between two offsets, whether it is committed or not."""
+    for header in map(read_header, batches_between(cluster, place, span, deadline)):
+        if not header.is_control and header.base_offset < span[1]:
+            yield header.producer_id
 
 
 def refuse_records(cluster: Cluster, place: TopicPartition, span: tuple[int, int], deadline: Deadline) -> None:

@@ -8,10 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
+from logctl.admin.restoring.other_producers import batches_between
 from logctl.admin.tier import store_contents as contents
-from logctl.client.consuming.batch_reader import Batches, BatchReader
-from logctl.client.consuming.consumer import ConsumeOptions
-from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.tier import objects
@@ -93,15 +91,7 @@ def _served_header(
 ) -> records.BatchHeader | None:
     """The same of the leader's log. None for damage, and if the log does not have the offset."""
     topic, _, number = partition
-    options = ConsumeOptions(partitions=(number,), spans={number: (offset, offset + 1)}, timeout_s=deadline.timeout_s)
-    reader = BatchReader(cluster, [topic], options)
-    deadline.renew()
-    reader.open(deadline)
-    batches: list[memoryview] = []
-    for event in reader.batches():
-        if isinstance(event, PartitionUnreadable):
-            raise event.error
-        batches += event.batches if isinstance(event, Batches) else ()
+    batches = list(batches_between(cluster, (topic, number), (offset, offset + 1), deadline))
     with suppress(WireError):
         return next((one for one in map(records.check_batch, batches) if one.last_offset >= offset), None)
     return None
