@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.nodes.voters import AddVoter
@@ -14,25 +14,20 @@ _DIRECTORIES: Final = ("metadata.log.dir", "log.dirs", "log.dir")
 """The metadata log is in the first directory of the first of these."""
 
 
-class VoterSettings(NamedTuple):
-    node_id: int | None = None
-    listeners: tuple[str, ...] = ()
-    directory_id: str | None = None
-
-
 def voter_to_add(node: int | None, listeners: Sequence[str], config: str | None, directory_id: str | None) -> AddVoter:
     """Given values take precedence over the settings file `config`. Raises UsageError."""
-    settings = VoterSettings() if config is None else read_settings(config)
-    if node is not None and settings.node_id not in (None, node):
-        raise UsageError(f"{config} configures node {settings.node_id}, not node {node}")
-    node_id = settings.node_id if node is None else node
-    if node_id is None:
-        hint = "give the node's id, or give --config with the node's server.properties"
-        raise UsageError("no node was named as the new voter", hint)
-    return AddVoter(node_id, tuple(listeners or settings.listeners), directory_id or settings.directory_id)
+    if config is None:
+        if node is None:
+            hint = "give the node's id, or give --config with the node's server.properties"
+            raise UsageError("no node was named as the new voter", hint)
+        return AddVoter(node, tuple(listeners), directory_id or None)
+    in_file = _voter_in(config)
+    if node not in (None, in_file.node_id):
+        raise UsageError(f"{config} configures node {in_file.node_id}, not node {node}")
+    return AddVoter(in_file.node_id, tuple(listeners or in_file.listeners), directory_id or in_file.directory_id)
 
 
-def read_settings(config: str) -> VoterSettings:
+def _voter_in(config: str) -> AddVoter:
     """Raises UsageError for a file that is not that of a controller."""
     from logctl.common.files.properties import read
 
@@ -45,7 +40,7 @@ def read_settings(config: str) -> VoterSettings:
         found = tuple(one for one in entries_of(pairs.get(setting, "")) if one.partition("://")[0] in names)
         if found:
             directories = [one for name in _DIRECTORIES for one in entries_of(pairs.get(name, ""))]
-            return VoterSettings(int(node_id), found, _directory_id(Path(directories[0])) if directories else None)
+            return AddVoter(int(node_id), found, _directory_id(Path(directories[0])) if directories else None)
     raise UsageError(
         f"{config} has no listener that is named in controller.listener.names",
         "give a controller's server.properties: only controllers can be voters",

@@ -99,16 +99,17 @@ def _expression(flag: str, text: str) -> Matches:
         raise UsageError(f"{flag}: {text!r} is not a regular expression: {error}", regex_hint(text)) from None
 
 
-def _text(data: bytes) -> str:
+def matched_text(data: bytes) -> str:
+    """Bytes that are not UTF-8 each stand for a character that only '.' and '?' match."""
     return data.decode("utf-8", "surrogateescape")
 
 
 def _of_key(matches: Matches) -> Keep:
-    return lambda record: record.key is not None and bool(matches(_text(record.key)))
+    return lambda record: record.key is not None and bool(matches(matched_text(record.key)))
 
 
 def _of_value(matches: Matches) -> Keep:
-    return lambda record: record.value is not None and bool(matches(_text(record.value)))
+    return lambda record: record.value is not None and bool(matches(matched_text(record.value)))
 
 
 def _of_headers(text: str) -> Keep:
@@ -119,5 +120,5 @@ def _of_headers(text: str) -> Keep:
         return lambda record: any(found == name for found, _ in record.headers)
     matches = text_matcher(pattern)
     return lambda record: any(
-        found == name and value is not None and bool(matches(_text(value))) for found, value in record.headers
+        found == name and value is not None and bool(matches(matched_text(value))) for found, value in record.headers
     )

@@ -106,10 +106,6 @@ def _check_known(cluster: Cluster, when: int, deadline: Deadline) -> None:
         )
 
 
-def name_of(place: TopicPartition) -> str:
-    return f"partition {place[1]} of {place[0]}"
-
-
 def by_name(failures: Mapping[TopicPartition, LogctlError]) -> dict[str, LogctlError]:
     """Failures as a listing wants them."""
     return {f"{topic}-{number}": error for (topic, number), error in failures.items()}

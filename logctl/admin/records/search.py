@@ -26,13 +26,13 @@ from itertools import groupby
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.records.decoding import PayloadDecoder
+from logctl.admin.records.filters import Keep, matched_text
 from logctl.admin.records.literal_text import containing, literal_pattern
 from logctl.admin.records.record_fields import HEADER, KEY, RecordField, parse_field
 from logctl.common.errors import UsageError
 from logctl.common.patterns import text_matcher
 from logctl.wire.records import Record
 
-Keep = Callable[[Record], bool]
 Structure = Callable[[bytes], Any]
 """The JSON of a key or value as plain values. Raises ValueError for bytes that are none."""
 
@@ -179,14 +179,9 @@ def _expression(pattern: str, flags: int = 0) -> re.Pattern[str]:
 def _anywhere(pattern: re.Pattern[str]) -> Keep:
     def test(record: Record) -> bool:
         parts = [record.key, record.value, *(value for _, value in record.headers)]
-        return any(data is not None and pattern.search(_text(data)) is not None for data in parts)
+        return any(data is not None and pattern.search(matched_text(data)) is not None for data in parts)
 
     return test
-
-
-def _text(data: bytes) -> str:
-    """Bytes that are not UTF-8 each stand for a character that only '.' and '?' match, as in `filters`."""
-    return data.decode("utf-8", "surrogateescape")
 
 
 def _compared(field: RecordField, sign: str, operand: str, structure: Structure) -> Keep:
@@ -195,7 +190,7 @@ def _compared(field: RecordField, sign: str, operand: str, structure: Structure)
     holds = _comparison(sign, operand)
     if field.part == HEADER:
         return lambda record: any(
-            name == field.header and (not sign or holds(None if value is None else _text(value)))
+            name == field.header and (not sign or holds(None if value is None else matched_text(value)))
             for name, value in record.headers
         )
 
@@ -204,7 +199,7 @@ def _compared(field: RecordField, sign: str, operand: str, structure: Structure)
 
     path = field.path
     if path is None:
-        return lambda record: holds(None if (data := data_of(record)) is None else _text(data))
+        return lambda record: holds(None if (data := data_of(record)) is None else matched_text(data))
 
     def test(record: Record) -> bool:
         data = data_of(record)

@@ -20,13 +20,7 @@ from logctl.admin.remote.formatting import formatting_of, with_loss
 from logctl.admin.remote.install import InstallNodes, PlannedNode
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.machines import machines_of
-from logctl.admin.remote.membership import (
-    Membership,
-    initial_voters,
-    membership_for,
-    running_membership,
-    static_voters,
-)
+from logctl.admin.remote.membership import Membership, initial_voters, membership_for, running_membership, static_voters
 from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.node_settings import (
@@ -46,11 +40,7 @@ from logctl.admin.remote.node_settings import (
     roles_in,
     with_listener_for_old_nodes,
 )
-from logctl.admin.remote.quorum_settings import (
-    present_voters,
-    servers_edit,
-    with_voter_settings,
-)
+from logctl.admin.remote.quorum_settings import present_voters, servers_edit, with_voter_settings
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError

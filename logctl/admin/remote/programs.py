@@ -28,12 +28,7 @@ from logctl.admin.remote.build_history import previous_build
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, digest_of, executable_at
 from logctl.admin.remote.file_edits import edit_unit, settings_in, unit_entries
-from logctl.admin.remote.machine_builds import (
-    MachineBuilds,
-    builds_of,
-    fetch_executable,
-    remove_unpacked,
-)
+from logctl.admin.remote.machine_builds import MachineBuilds, builds_of, fetch_executable, remove_unpacked
 from logctl.admin.remote.machines import (
     KEEP_FILES,
     machines_of,

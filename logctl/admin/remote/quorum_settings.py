@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
@@ -163,9 +163,7 @@ def edit_node_settings(session: Session, arguments: SettingsEditArguments, dry: 
             last_event(nodes.upload([name], edited, path, sudo=host.sudo))
         except LogctlError as error:
             return {resource: error}
-    outcomes = ExplainedOutcomes([resource])
-    outcomes.sentences[resource] = f"updated {', '.join(edits)} on {name}"
-    return outcomes
+    return explained(resource, f"updated {', '.join(edits)} on {name}")
 
 
 NODE_SETTINGS_KIND: Final = ResourceKind(

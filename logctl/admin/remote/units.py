@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from typing import Final, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction, explained
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
@@ -27,12 +27,7 @@ from logctl.admin.remote.node_settings import roles_in
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import host_named, service_run
-from logctl.admin.remote.survey import (
-    MachineSurvey,
-    decommissioned,
-    refuse_other_service,
-    survey_of,
-)
+from logctl.admin.remote.survey import MachineSurvey, decommissioned, refuse_other_service, survey_of
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
@@ -252,7 +247,5 @@ def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Out
         places, directories = places_of(host), formatted_directories(host, survey_of(nodes, host))
         words = [str(node_id), str(session.cluster.cluster_id), places.settings, places.removed_settings, *directories]
         kept = query_machine(nodes, host, [script_text("set_aside"), *words], Deadline(_REMOTE_S))["kept"]
-    outcomes = ExplainedOutcomes([unit_of(name)])
     data = f"its data is kept in {', '.join(kept)}" if kept else "no log directory with data was found"
-    outcomes.sentences[unit_of(name)] = f"stopped and disabled node {node_id} on {name}; {data}"
-    return outcomes
+    return explained(unit_of(name), f"stopped and disabled node {node_id} on {name}; {data}")

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.events import ExplainedOutcomes, Progressed, RunningAction
+from logctl.admin.changes.events import Progressed, RunningAction, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, observe_topics
@@ -199,9 +199,7 @@ class _RepairRun:
             return {_RESOURCE: PartialFailure(f"{sentence}; other faults remain", left, hint)}
         if left:
             return {_RESOURCE: OperationFailed(f"no segment was repaired: {'; '.join(left)}", hint)}
-        outcomes = ExplainedOutcomes([_RESOURCE])
-        outcomes.sentences[_RESOURCE], outcomes.seen[_RESOURCE] = sentence, {BY_STEP: True}
-        return outcomes
+        return explained(_RESOURCE, sentence, {BY_STEP: True})
 
     def _stop_if_cancelled(self, size_bytes: int = 0) -> None:
         if self._deadline.cancelled:

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterator, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.events import Event, Outcomes, Progressed, RunningAction, explained
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Topic
 from logctl.admin.contexts.session import Session
@@ -16,13 +16,7 @@ from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import KEPT_SETTINGS
 from logctl.admin.restoring.other_producers import refuse_new_records
-from logctl.admin.restoring.target import (
-    TargetRecords,
-    awaited_topic,
-    end_offsets,
-    other_records,
-    restored_resource,
-)
+from logctl.admin.restoring.target import TargetRecords, awaited_topic, end_offsets, other_records, restored_resource
 from logctl.admin.restoring.writer import PartitionAppender, new_producer
 from logctl.admin.tier.restore_batches import SKIP_HINT, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
@@ -116,9 +110,7 @@ class _RestoreRun:
             return {resource: guard.stopped(failure)}
         finally:
             self._deadline.renew()
-        outcomes = ExplainedOutcomes([resource])
-        outcomes.sentences[resource], outcomes.seen[resource] = sentence, {BY_STEP: True}
-        return outcomes
+        return explained(resource, sentence, {BY_STEP: True})
 
     def _restore(self, guard: RestoreGuard) -> Generator[Event, None, str]:
         guard.resume()
