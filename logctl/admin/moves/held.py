@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.listings import wording
 from logctl.admin.listings.wording import counted
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.partitions.partitions import place_text, unknown_partition
+from logctl.admin.partitions.partitions import named_partitions, place_text
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import refusal
@@ -43,14 +43,7 @@ def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | N
     """These partitions by topic, None for all of one. Raises OperationFailed for one that does not exist."""
     refuse_missing_topics(places, snapshot)
     every = {one.place: one for one in every_partition(snapshot)}
-    chosen = []
-    for name, numbers in places.items():
-        count = len(snapshot.topics[name].partitions)
-        for number in numbers or range(count):
-            if number >= count:
-                raise unknown_partition(name, number, count)
-            chosen.append(every[name, number])
-    return chosen
+    return [every[place] for place in named_partitions(snapshot, places)]
 
 
 def refuse_missing_topics(names: Iterable[str], snapshot: Snapshot) -> None:

@@ -10,14 +10,14 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
+from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.partitions.partitions import parse_place, place_text
+from logctl.admin.partitions.partitions import parse_place, partitions_now, place_text
 from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, PartitionReassignment
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import OperationFailed
 
 MOVES: Final = Resource("moves", "all")
 
@@ -69,19 +69,6 @@ def arguments_of(targets: Iterable[TargetReplicas]) -> MoveArguments:
 
 def targets_in(arguments: Mapping[str, Any]) -> dict[TopicPartition, tuple[int, ...]]:
     return {(str(topic), int(number)): tuple(map(int, ids)) for topic, number, ids in arguments["partitions"]}
-
-
-def partitions_now(
-    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline
-) -> tuple[dict[TopicPartition, Partition], dict[str, LogctlError]]:
-    """Those of the partitions that exist, and why others could not be looked at, by name."""
-    wanted = dict.fromkeys(places)
-    topics, failures = topics_of(cluster, cluster.refresh(deadline, by_topic(wanted)))
-    every = {(name, one.number): one for name, topic in topics.items() for one in topic.partitions}
-    return (
-        {place: every[place] for place in wanted if place in every},
-        {place_text(place): failures[place[0]] for place in wanted if place[0] in failures},
-    )
 
 
 def deleted_partitions(cluster: Cluster, places: Collection[TopicPartition], deadline: Deadline) -> set[TopicPartition]:

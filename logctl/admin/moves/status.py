@@ -14,10 +14,10 @@ from logctl.admin.moves.journalled import NamedReassignment, targets_of, unfinis
 from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
-from logctl.admin.moves.reassignments import TargetReplicas, partitions_now
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.replica_paths import replica_paths
 from logctl.admin.moves.throttles import LOG_DIR_RATE, replication_throttles, throttle_settings
-from logctl.admin.partitions.partitions import place_text
+from logctl.admin.partitions.partitions import partitions_now, place_text
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline

@@ -40,10 +40,10 @@ from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.grid import copied_share
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle, apply_edits
-from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, partitions_now, targets_in
+from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, targets_in
 from logctl.admin.moves.throttle_changes import was_cleared_since
 from logctl.admin.partitions.elections import elect
-from logctl.admin.partitions.partitions import place_text
+from logctl.admin.partitions.partitions import partitions_now, place_text
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need

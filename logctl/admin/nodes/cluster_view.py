@@ -42,7 +42,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
-from logctl.admin.moves.reassignments import partitions_now
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
@@ -50,6 +49,7 @@ from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
 from logctl.admin.nodes.refused_advice import refused_commands
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
+from logctl.admin.partitions.partitions import partitions_now
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.builds import NodeBuild, node_builds

@@ -17,27 +17,15 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import Effect, StepContext, on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import (
-    ObservedStates,
-    Partition,
-    Resource,
-    Snapshot,
-    SnapshotRequest,
-    State,
-    Topic,
-    topic_from,
-)
+from logctl.admin.changes.snapshot import ObservedStates, Partition, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partition_files import read_partition_file
-from logctl.admin.partitions.partitions import parse_place, place_text, unknown_partition
+from logctl.admin.partitions.partitions import named_partitions, parse_place, partitions_now, place_text
 from logctl.client.admin.partitions import elect_leaders
 from logctl.client.capabilities import need
-from logctl.client.names import unknown_topics
-from logctl.client.positions import TopicPartition
-from logctl.client.routing import refusal
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.wire import errors
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.errors import OperationFailed, UsageError
 
 _NAMED_AT_MOST: Final = 5
 _IN_SYNC: Final = "run `logctl partition list --no-preferred-leader` to see the in-sync replicas"
@@ -79,7 +67,7 @@ class Elect(NamedTuple):
         self.check()
         which = "preferred leaders" if self.kind is ElectionType.PREFERRED else "leaders, allowing unclean election"
         title = f"elect {which}"
-        chosen = self._chosen(snapshot)
+        chosen = named_partitions(snapshot, self.places or dict.fromkeys(snapshot.topics))
         candidates = {place: partition for place, partition in chosen.items() if self._needed(partition)}
         hopeless = {
             place: why for place, partition in candidates.items() if (why := self._why_not(partition, snapshot))
@@ -99,22 +87,6 @@ class Elect(NamedTuple):
             warnings=warnings,
             wants=SnapshotRequest(resources=resources),
         )
-
-    def _chosen(self, snapshot: Snapshot) -> dict[TopicPartition, Partition]:
-        """Return the selected partitions. Raises OperationFailed if a named partition does not exist."""
-        if self.places is None:
-            return {
-                (topic.name, partition.number): partition
-                for topic in snapshot.topics.values()
-                for partition in topic.partitions
-            }
-        chosen: dict[TopicPartition, Partition] = {}
-        for name, numbers in self.places.items():
-            snapshot.raise_failure(name)
-            if name not in snapshot.topics:
-                raise unknown_topics([name], snapshot.names)
-            chosen.update(_of_topic(snapshot.topics[name], numbers))
-        return chosen
 
     def _needed(self, partition: Partition) -> bool:
         if self.kind is ElectionType.UNCLEAN:
@@ -174,14 +146,6 @@ def _listed(places: list[TopicPartition]) -> str:
     return f"partition {names}" if len(places) == 1 else f"{len(places)} partitions: {names}"
 
 
-def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[TopicPartition, Partition]:
-    there = {partition.number: partition for partition in topic.partitions}
-    for number in numbers or ():
-        if number not in there:
-            raise unknown_partition(topic.name, number, len(there))
-    return {(topic.name, number): there[number] for number in (there if numbers is None else numbers)}
-
-
 # -- files -----------------------------------------------------------------------------------------------------------
 
 _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0}]}'
@@ -190,11 +154,8 @@ _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0}]}'
 def read_places(text: str, path: str) -> dict[str, tuple[int, ...] | None]:
     """Parse the partitions in a file as kafka-leader-election takes it: {"partitions": [{"topic", "partition"}]}.
     Raises UsageError that names the file and the line or the entry."""
-    partitions: dict[str, tuple[int, ...] | None] = {}
-    for entry in read_partition_file(text, path, _FORM).entries:
-        topic, number = entry.place
-        partitions[topic] = (*(partitions.get(topic) or ()), number)
-    return partitions
+    places = by_topic(entry.place for entry in read_partition_file(text, path, _FORM).entries)
+    return {topic: tuple(numbers) for topic, numbers in places.items()}
 
 
 # -- looking and doing -----------------------------------------------------------------------------------------------
@@ -203,19 +164,8 @@ def read_places(text: str, path: str) -> dict[str, tuple[int, ...] | None]:
 def observe_partitions(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Read each partition ('orders:3') as {"leader", "has_leader", "preferred", "isr"}; leader null while there is
     none."""
-    places = [parse_place(name) for name in names]
-    states: dict[str, State] = {}
-    failures: dict[str, LogctlError] = {}
-    wanted = {*places}
-    for topic in session.cluster.refresh(session.deadline, dict.fromkeys(topic for topic, _ in places)).topics:
-        if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE, errors.UNKNOWN_TOPIC_OR_PARTITION):
-            error = refusal(f"topic {topic.name}", topic.error_code)
-            failures.update({place_text(place): error for place in places if place[0] == topic.name})
-            continue
-        for partition in topic_from(topic).partitions:
-            if (topic.name, partition.number) in wanted:
-                states[place_text((topic.name, partition.number))] = _state(partition)
-    return ObservedStates(states, failures)
+    found, failures = partitions_now(session.cluster, map(parse_place, names), session.deadline)
+    return ObservedStates({place_text(place): _state(partition) for place, partition in found.items()}, failures)
 
 
 def _state(partition: Partition) -> dict[str, Any]:

@@ -11,13 +11,15 @@ letter: there the setting is taken as it is.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Partition
-from logctl.client.positions import TopicPartition
-from logctl.client.routing import PartitionReassignment
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.admin.changes.snapshot import Partition, Snapshot, topics_of
+from logctl.client.deadline import Deadline
+from logctl.client.names import unknown_topics
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.routing import Cluster, PartitionReassignment
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 STILL: Final = PartitionReassignment()
 
@@ -27,6 +29,36 @@ def settled_replicas(partition: Partition, move: PartitionReassignment = STILL) 
     if not move.adding:
         return partition.replicas
     return tuple(broker for broker in partition.replicas if broker not in move.adding)
+
+
+def partitions_now(
+    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline
+) -> tuple[dict[TopicPartition, Partition], dict[str, LogctlError]]:
+    """Those of the partitions that exist, and why others could not be looked at, by name."""
+    wanted = dict.fromkeys(places)
+    topics, failures = topics_of(cluster, cluster.refresh(deadline, by_topic(wanted)))
+    every = {(name, one.number): one for name, topic in topics.items() for one in topic.partitions}
+    return (
+        {place: every[place] for place in wanted if place in every},
+        {place_text(place): failures[place[0]] for place in wanted if place[0] in failures},
+    )
+
+
+def named_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | None]) -> dict[TopicPartition, Partition]:
+    """Return these partitions of each topic, None for all of them. Raises OperationFailed for a topic or partition that
+    does not exist, and the error that kept a topic from being observed."""
+    named = {}
+    for name, numbers in places.items():
+        snapshot.raise_failure(name)
+        if name not in snapshot.topics:
+            raise unknown_topics([name], snapshot.names)
+        there = {partition.number: partition for partition in snapshot.topics[name].partitions}
+        for number in there if numbers is None else numbers:
+            if number not in there:
+                hint = f"the topic's partition count is {len(there)}; numbering starts at 0"
+                raise OperationFailed(f"topic {name} has no partition {number}", hint)
+            named[name, number] = there[number]
+    return named
 
 
 # -- faults ----------------------------------------------------------------------------------------------------------
@@ -121,12 +153,6 @@ def faults(seen: ObservedPartition) -> tuple[str, ...]:
 def place_text(place: TopicPartition) -> str:
     """Format a partition as 'orders:3'. No topic name contains a colon."""
     return f"{place[0]}:{place[1]}"
-
-
-def unknown_partition(topic: str, number: int, count: int) -> OperationFailed:
-    """Return the refusal for a partition number that a topic with `count` partitions does not have."""
-    hint = f"the topic's partition count is {count}; numbering starts at 0"
-    return OperationFailed(f"topic {topic} has no partition {number}", hint)
 
 
 def parse_place(text: str) -> TopicPartition:

@@ -14,7 +14,7 @@ an estimate by that share; only whole segments free disk space.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
@@ -22,12 +22,12 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_reading
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partition_files import read_partition_file, whole_number
-from logctl.admin.partitions.partitions import parse_place, place_text, unknown_partition
+from logctl.admin.partitions.partitions import named_partitions, parse_place, partitions_now, place_text
 from logctl.admin.topics.changes import planned_topic_id
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.topics.trim_policy import (
@@ -44,23 +44,23 @@ from logctl.client.admin.partitions import delete_records, no_leader
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.names import unknown_topics
 from logctl.client.positions import (
     END,
     Position,
     PositionKind,
     Range,
     TopicPartition,
+    by_topic,
     list_offsets,
     parse_time_ms,
+    ranges,
 )
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, NotFound, OperationFailed, UsageError
-from logctl.wire import errors
-from logctl.wire.primitives import uuid_text
-from logctl.wire.special_timestamps import EARLIEST, LATEST
+from logctl.wire.primitives import ZERO_UUID, uuid_text
+from logctl.wire.special_timestamps import LATEST
 
-Wanted = Mapping[str, tuple[int, ...] | None]
+Wanted = Mapping[str, Sequence[int] | None]
 """Topics and their partitions, None for all of them."""
 
 _NAMED_AT_MOST: Final = 5
@@ -221,9 +221,7 @@ class TrimAsListed(NamedTuple):
 
     def resolve(self, session: Session) -> Trim:
         """Check that the partitions exist, and replace -1 with their end offsets. Raises as `TrimBefore.resolve`."""
-        wanted: dict[str, tuple[int, ...] | None] = {}
-        for topic, number in self.cuts:
-            wanted[topic] = (*(wanted.get(topic) or ()), number)
+        wanted = by_topic(self.cuts)
         _places(session.cluster, wanted, session.deadline)
         open_ends = {place: LATEST for place, offset in self.cuts.items() if offset == LATEST}
         ends = list_offsets(session.cluster, open_ends, False, session.deadline) if open_ends else {}
@@ -251,20 +249,7 @@ def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadl
 
 
 def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[TopicPartition]:
-    topics = {topic.name: topic for topic in cluster.refresh(deadline, wanted).topics}
-    places: list[TopicPartition] = []
-    for name, numbers in wanted.items():
-        topic = topics[name]
-        if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
-            raise unknown_topics([name], [other.name for other in cluster.refresh(deadline, None).topics])
-        if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
-            raise refusal(f"topic {name}", topic.error_code)
-        there = sorted(partition.partition_index for partition in topic.partitions)
-        for number in there if numbers is None else numbers:
-            if number not in there:
-                raise unknown_partition(name, number, len(there))
-            places.append((name, number))
-    return places
+    return list(named_partitions(observe_topics(cluster, SnapshotRequest(tuple(wanted), near=True), deadline), wanted))
 
 
 def cut_of(offset: int | None, before: str | None) -> Position:
@@ -299,38 +284,16 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
 def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Read each log ('orders:3') as {"start", "end", "size_bytes", "id"}; the size None if it is not reported."""
     cluster, deadline = session.cluster, session.deadline
-    places = [parse_place(name) for name in names]
-    topics = cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics
-    failures = _unreadable(topics, places)
-    there = {(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions}
-    known = [place for place in places if place in there and place_text(place) not in failures]
-    starts = list_offsets(cluster, dict.fromkeys(known, EARLIEST), False, deadline)
-    ends = list_offsets(cluster, dict.fromkeys(known, LATEST), False, deadline)
-    sizes, ids = _sizes(cluster, known, deadline), {topic.name: uuid_text(topic.topic_id) for topic in topics}
+    found, failures = partitions_now(cluster, map(parse_place, names), deadline)
+    ids = {topic: uuid_text(cluster.topic_ids.get(topic, ZERO_UUID)) for topic, _ in found}
+    led = [place for place, partition in found.items() if partition.leader is not None]
+    failures.update((place_text(place), no_leader(place)) for place in found if found[place].leader is None)
+    held, sizes = ranges(cluster, led, False, deadline), _sizes(cluster, led, deadline)
     states: dict[str, State] = {
-        place_text(place): {
-            "start": starts[place],
-            "end": ends[place],
-            "size_bytes": sizes.get(place),
-            "id": ids[place[0]],
-        }
-        for place in known
+        place_text(place): {"start": start, "end": end, "size_bytes": sizes.get(place), "id": ids[place[0]]}
+        for place, (start, end) in held.items()
     }
     return ObservedStates(states, failures)
-
-
-def _unreadable(described: Iterable[Any], places: Iterable[TopicPartition]) -> dict[str, LogctlError]:
-    """Return an error for each partition that has no leader, or whose topic cannot be described."""
-    failures: dict[str, LogctlError] = {}
-    topics = {topic.name: topic for topic in described}
-    for place in places:
-        topic = topics[place[0]]
-        if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE, errors.UNKNOWN_TOPIC_OR_PARTITION):
-            failures[place_text(place)] = refusal(f"topic {topic.name}", topic.error_code)
-        for entry in topic.partitions:
-            if entry.partition_index == place[1] and entry.leader_id < 0:
-                failures[place_text(place)] = no_leader(place)
-    return failures
 
 
 def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
