@@ -414,7 +414,7 @@ def clone(
     """Create a topic with the partitions, replication factor and settings of another; records are not copied."""
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.contexts.target import ClusterTarget
-    from logctl.admin.topics.clone import CloneFrom, CloneTopic
+    from logctl.admin.topics.clone import CloneTopic
 
     elsewhere = None if from_bootstrap is None and from_context is None else ClusterTarget(from_bootstrap, from_context)
     if target is None and elsewhere is None:
@@ -423,8 +423,7 @@ def clone(
             "give the new topic's name after the source topic's name",
         )
     settings = plain_settings(config or {})
-    wanted = CloneTopic(source, target or source, None, partitions, replication_factor, settings, if_not_exists)
-    return CloneFrom(wanted, elsewhere)
+    return CloneTopic(source, target or source, elsewhere, partitions, replication_factor, settings, if_not_exists)
 
 
 @change(

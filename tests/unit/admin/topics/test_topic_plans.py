@@ -7,12 +7,14 @@ from typing import Any
 
 import pytest
 from support.fakes.assessed import judged
+from support.fakes.fixed_results import offline_session
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.topics.alter import AlterTopic
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
-from logctl.admin.topics.clone import CloneTopic, Definition
+from logctl.admin.topics.clone import CloneTopic
 from logctl.admin.topics.growth import AddPartitions
 from logctl.admin.topics.topics import TopicSelection, selection_of
 from logctl.client.admin.configs import Config, Entity
@@ -105,20 +107,21 @@ def test_fewer_partitions_are_refused() -> None:
 
 def test_a_clone_has_the_partitions_the_factor_and_the_settings_of_its_source() -> None:
     source = topic("a", 3, {"retention.ms": "7"}, replicas=2)
-    plan = CloneTopic("a", "b").plan(snapshot(source))
+    plan = CloneTopic("a", "b", original=source).plan(snapshot())
     [change] = plan.changes
     assert change.after == {"partitions": 3, "replication_factor": 2, "configs": {"retention.ms": "7"}}
     assert plan.title == "clone topic a as b"
 
 
 def test_a_clone_may_differ_in_given_settings() -> None:
-    plan = CloneTopic("a", "b", None, 5, 1, {"retention.ms": "9"}).plan(snapshot(topic("a", 3, {"retention.ms": "7"})))
+    source = topic("a", 3, {"retention.ms": "7"})
+    plan = CloneTopic("a", "b", None, 5, 1, {"retention.ms": "9"}, original=source).plan(snapshot())
     assert plan.changes[0].after == {"partitions": 5, "replication_factor": 1, "configs": {"retention.ms": "9"}}
 
 
 def test_throttles_of_a_move_are_not_taken_over() -> None:
     throttled = {"leader.replication.throttled.replicas": "0:1", "retention.ms": "7"}
-    plan = judged(CloneTopic("a", "b"), snapshot(topic("a", 1, throttled)))
+    plan = judged(CloneTopic("a", "b", original=topic("a", 1, throttled)), snapshot())
     assert plan.changes[0].after == {"partitions": 1, "replication_factor": 1, "configs": {"retention.ms": "7"}}
     assert any(
         "leader.replication.throttled.replicas of topic a: this setting is a temporary reassignment throttle" in warning
@@ -127,13 +130,16 @@ def test_throttles_of_a_move_are_not_taken_over() -> None:
 
 
 def test_a_definition_from_elsewhere_needs_no_source_here() -> None:
-    plan = CloneTopic("a", "a", Definition("a", 2, 1, {})).plan(snapshot())
+    clone = CloneTopic("a", "a", ClusterTarget(None, "other"), original=topic("a", 2))
+    clone.check()
+    plan = clone.plan(snapshot())
     assert plan.changes[0].after == {"partitions": 2, "replication_factor": 1}
 
 
-def test_a_source_that_does_not_exist_is_answered_with_near_names() -> None:
+def test_a_source_that_does_not_exist_is_answered_with_near_names(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("logctl.admin.topics.topics.observe_topics", lambda *_: snapshot(names=("orders",)))
     with pytest.raises(OperationFailed, match="topic ordrs does not exist") as caught:
-        CloneTopic("ordrs", "b").plan(snapshot(names=("orders",)))
+        CloneTopic("ordrs", "b").resolve(offline_session())
     assert caught.value.hint == "did you mean the topic orders?"
     with pytest.raises(UsageError, match="cannot be a clone of itself"):
         CloneTopic("a", "a").check()
