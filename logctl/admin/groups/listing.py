@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.groups.expiry_listing import EXPIRY_COLUMNS, ExpiryField, expiry_clauses, expiry_item
@@ -224,18 +224,24 @@ def member_item(member: Member) -> DescribedMember:
 
 
 def _member_tasks(entry: Any) -> MemberTasks:
-    def names(tasks: Sequence[Any]) -> list[str]:
-        ordered = sorted(tasks, key=lambda task: (len(task.subtopology_id), task.subtopology_id))
-        return [f"{task.subtopology_id}_{number}" for task in ordered for number in sorted(task.partitions)]
-
     endpoint, assigned = entry.user_endpoint, entry.assignment
     return {
         "process_id": entry.process_id,
         "endpoint": endpoint and f"{endpoint.host}:{endpoint.port}",
-        "active": names(assigned.active_tasks),
-        "standby": names(assigned.standby_tasks),
-        "warmup": names(assigned.warmup_tasks),
+        "active": tasks_in(assigned.active_tasks),
+        "standby": tasks_in(assigned.standby_tasks),
+        "warmup": tasks_in(assigned.warmup_tasks),
     }
+
+
+def tasks_in(entries: Iterable[Any]) -> list[str]:
+    return task_ids((entry.subtopology_id, number) for entry in entries for number in entry.partitions)
+
+
+def task_ids(tasks: Iterable[tuple[str, int]]) -> list[str]:
+    """Return the ids of the tasks as Kafka Streams logs them, SUBTOPOLOGY_PARTITION."""
+    ordered = sorted(set(tasks), key=lambda task: (len(task[0]), task))
+    return [f"{subtopology}_{partition}" for subtopology, partition in ordered]
 
 
 def _as_lists(assignment: Mapping[str, Sequence[int]] | None) -> dict[str, list[int]] | None:

@@ -21,7 +21,6 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.groups.groups import GroupSelection, select_groups
 from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
-from logctl.admin.groups.streams_instances import has_stream_threads
 from logctl.admin.groups.streams_ownership import (
     GroupEvidence,
     Ownership,
@@ -39,6 +38,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 
+THREAD_CLIENT_ID: Final = re.compile(r"(.*)-(StreamThread-\d+)-consumer", re.DOTALL)
+_ASSIGNOR: Final = "stream"
 _STREAM_TIME: Final = re.compile(r"(?:A[Qg]AA|A[fv]//)[A-Za-z0-9+/]{8,}=*")
 """Base64 of the version 1 or 2, a time or -1 as an int64, and the data of processors."""
 _PROBE: Final = "logctl.probe"
@@ -182,6 +183,15 @@ class _Groups:
 
     def names(self) -> list[str]:
         return list(select_groups(self._coordinators, GroupSelection(), self._deadline)[0])
+
+
+def has_stream_threads(group: Group) -> bool:
+    """A rebalancing classic group reports no assignor; the client ids decide then."""
+    if group.kind != CLASSIC or not group.members:
+        return group.kind == STREAMS and bool(group.members)
+    if group.assignor:
+        return group.assignor == _ASSIGNOR
+    return any(THREAD_CLIENT_ID.fullmatch(member.client_id) for member in group.members)
 
 
 def _declared(subtopologies: Sequence[Any]) -> set[str]:

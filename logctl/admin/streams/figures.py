@@ -8,9 +8,9 @@ from typing import NamedTuple
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.streams_applications import StreamsApplication, find_applications, hidden_topics, role_in
-from logctl.admin.groups.streams_instances import StreamsInstance, instances_of
 from logctl.admin.groups.whole_topics import with_unread_counted, with_whole_topics
-from logctl.admin.streams.listing import ApplicationInstance, ApplicationTopic, DescribedApplication
+from logctl.admin.streams.instances import instances_of
+from logctl.admin.streams.listing import ApplicationTopic, DescribedApplication
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.deadline import Deadline
@@ -95,19 +95,19 @@ def _item(
         }
         for topic in (*application.inputs, *internal)
     ]
-    instances = () if group is None else instances_of(group)
+    instances = [] if group is None else instances_of(group)
     input_lags = [lags[topic] for topic in application.inputs if topic in lags]
     return {
         "name": application.name,
         "state": "NoGroup" if group is None else "Stopped" if group.idle else group.state,
         "protocol": None if group is None else group.kind,
         "instance_count": len(instances),
-        "thread_count": sum(len(instance.threads) for instance in instances),
+        "thread_count": sum(len(instance["threads"]) for instance in instances),
         "lag": sum(input_lags) if input_lags else None,
         "input_topics": list(application.inputs),
         "internal_topic_count": len(internal),
         "internal_bytes": _total(sizes.get(topic) for topic in internal),
-        "instances": [_instance_item(instance) for instance in instances],
+        "instances": instances,
         "topics": topics,
     }
 
@@ -116,20 +116,3 @@ def _total(sizes: Iterable[int | None]) -> int | None:
     """None if a size is unknown."""
     listed = list(sizes)
     return None if None in listed else sum(filter(None, listed))
-
-
-def _instance_item(instance: StreamsInstance) -> ApplicationInstance:
-    return {
-        "process_id": instance.process_id,
-        "client_id": instance.client_id,
-        "host": instance.host,
-        "threads": [
-            {
-                "name": thread.name,
-                "member": thread.member_id,
-                "active_tasks": None if thread.active is None else list(thread.active),
-                "standby_tasks": None if thread.standby is None else list(thread.standby),
-            }
-            for thread in instance.threads
-        ],
-    }

@@ -7,7 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.groups.streams_instances import StreamThread, has_stream_threads, instances_of
+from logctl.admin.groups.streams_applications import has_stream_threads
+from logctl.admin.streams.instances import instances_of
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 
 
@@ -22,18 +23,19 @@ def numbers(*values: int) -> bytes:
     return struct.pack(f">{len(values)}i", *values)
 
 
+THREAD = {"name": "StreamThread-1", "member": "id", "active_tasks": None, "standby_tasks": None}
 VERSION_7 = numbers(7, 7, 3, 10, 0, 2, 1, 2, 1) + numbers(1, 0, 4, 1) + b"\0\1t" + numbers(4)
 
 
 def test_tasks_without_topology_names_are_read_once_each():
     [instance] = instances_of(group(VERSION_7))
-    assert instance.threads == (StreamThread("StreamThread-1", "id", ("2_1", "10_0"), ("0_4",)),)
+    assert instance["threads"] == [THREAD | {"active_tasks": ["2_1", "10_0"], "standby_tasks": ["0_4"]}]
 
 
 @pytest.mark.parametrize("user_data", [None, b"", VERSION_7[:-1], numbers(99, 99, 0, 0), numbers(11, 11, -1, 0, 0, -1)])
 def test_unreadable_tasks_are_not_reported(user_data):
     [instance] = instances_of(group(user_data))
-    assert instance == (None, "shop", "10.0.0.1", (StreamThread("StreamThread-1", "id", None, None),))
+    assert instance == {"process_id": None, "client_id": "shop", "host": "10.0.0.1", "threads": [THREAD]}
 
 
 def test_a_rebalancing_application_is_recognised_by_its_client_ids():

@@ -12,71 +12,42 @@ Numbers are int32, and a list begins with its length.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable
 from io import BytesIO
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 from uuid import UUID
 
-from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group, Member
+from logctl.admin.groups.listing import task_ids, tasks_in
+from logctl.admin.groups.streams_applications import THREAD_CLIENT_ID
+from logctl.admin.streams.listing import ApplicationInstance, ApplicationThread
+from logctl.client.admin.group_kinds import STREAMS, Group, Member
 from logctl.wire.primitives import MalformedMessage
 
-_ASSIGNOR: Final = "stream"
-_THREAD: Final = re.compile(r"(.*)-(StreamThread-\d+)-consumer", re.DOTALL)
 _NEWEST_CONSUMER_PROTOCOL: Final = 3
 _NEWEST_USER_DATA: Final = 11
 _FIRST_WITH_LATEST_VERSION: Final = 3
 _FIRST_WITH_TOPOLOGY_NAME: Final = 10
 
-Tasks = tuple[str, ...]
-"""Task ids as Kafka Streams logs them, SUBTOPOLOGY_PARTITION."""
+Tasks = list[str]
 
 
-class StreamThread(NamedTuple):
-    """`active`, `standby`: None while the tasks are not reported. Warm-up tasks count as standby tasks."""
-
-    name: str
-    member_id: str
-    active: Tasks | None
-    standby: Tasks | None
-
-
-class StreamsInstance(NamedTuple):
-    """A KafkaStreams object. `process_id` is None while it is not reported."""
-
-    process_id: str | None
-    client_id: str
-    host: str
-    threads: tuple[StreamThread, ...]
-
-
-def has_stream_threads(group: Group) -> bool:
-    """A rebalancing classic group reports no assignor; the client ids decide then."""
-    if group.kind != CLASSIC or not group.members:
-        return group.kind == STREAMS and bool(group.members)
-    if group.assignor:
-        return group.assignor == _ASSIGNOR
-    return any(_THREAD.fullmatch(member.client_id) for member in group.members)
-
-
-def instances_of(group: Group) -> tuple[StreamsInstance, ...]:
-    threads: dict[tuple[str | None, str, str], list[StreamThread]] = {}
+def instances_of(group: Group) -> list[ApplicationInstance]:
+    threads: dict[tuple[str | None, str, str], list[ApplicationThread]] = {}
     for member in sorted(group.members, key=lambda member: (len(member.client_id), member.client_id)):
-        named = _THREAD.fullmatch(member.client_id)
+        named = THREAD_CLIENT_ID.fullmatch(member.client_id)
         client_id, name = named.groups() if named else (member.client_id, member.client_id)
         process_id, active, standby = (_of_streams_member if group.kind == STREAMS else _of_classic_member)(member)
-        thread = StreamThread(name, member.member_id, active, standby)
+        thread = ApplicationThread(name=name, member=member.member_id, active_tasks=active, standby_tasks=standby)
         threads.setdefault((process_id, client_id, member.host.lstrip("/")), []).append(thread)
-    return tuple(StreamsInstance(*instance, tuple(found)) for instance, found in threads.items())
+    return [
+        {"process_id": process_id, "client_id": client_id, "host": host, "threads": found}
+        for (process_id, client_id, host), found in threads.items()
+    ]
 
 
 def _of_streams_member(member: Member) -> tuple[str | None, Tasks | None, Tasks | None]:
-    def tasks(entries: Iterable[Any]) -> Tasks:
-        return _task_ids((entry.subtopology_id, number) for entry in entries for number in entry.partitions)
-
     assigned = member.entry.assignment
-    standby = tasks([*assigned.standby_tasks, *assigned.warmup_tasks])
-    return member.entry.process_id or None, tasks(assigned.active_tasks), standby
+    standby = tasks_in([*assigned.standby_tasks, *assigned.warmup_tasks])
+    return member.entry.process_id or None, tasks_in(assigned.active_tasks), standby
 
 
 def _of_classic_member(member: Member) -> tuple[str | None, Tasks | None, Tasks | None]:
@@ -101,12 +72,7 @@ def _assigned_tasks(assignment: bytes) -> tuple[Tasks | None, Tasks | None]:
         standby = [data.standby_task() for _ in range(data.number())]
     except MalformedMessage:
         return None, None
-    return _task_ids(active), _task_ids(standby)
-
-
-def _task_ids(tasks: Iterable[tuple[str, int]]) -> Tasks:
-    ordered = sorted(set(tasks), key=lambda task: (len(task[0]), task))
-    return tuple(f"{subtopology}_{partition}" for subtopology, partition in ordered)
+    return task_ids(active), task_ids(standby)
 
 
 class _UserData:
