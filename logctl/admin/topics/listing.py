@@ -263,10 +263,7 @@ def sized(topic: TopicSize, bytes_in_per_s: float | None = None) -> SizedTopic:
         "leader_size_bytes": topic.leader_bytes,
         "size_bytes": topic.all_bytes,
         "complete": topic.complete,
-        "brokers": [
-            {"broker": share.broker, "replicas": share.replicas, "size_bytes": share.size_bytes}
-            for share in topic.brokers
-        ],
+        "brokers": topic.brokers,
     }
     if bytes_in_per_s is not None:
         item["bytes_in_per_s"] = round(bytes_in_per_s)

@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.topics.byte_rates import LogSample
+from logctl.admin.topics.listing import BrokerSize
 from logctl.admin.topics.tier_status import TopicTier, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.client.admin.log_dirs import Directories, describe_log_dirs
@@ -25,14 +26,6 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC
-
-
-class OnBroker(NamedTuple):
-    """What a broker holds of a topic. `size_bytes` None: not reported."""
-
-    broker: int
-    replicas: int
-    size_bytes: int | None
 
 
 class TopicSize(NamedTuple):
@@ -45,7 +38,7 @@ class TopicSize(NamedTuple):
     leader_bytes: int | None
     all_bytes: int
     complete: bool
-    brokers: tuple[OnBroker, ...]
+    brokers: list[BrokerSize]
     tier: TopicTier | None = None
 
     @property
@@ -136,5 +129,5 @@ def _size_of(topic: Topic, held: dict[int, _Held], certain: set[int]) -> TopicSi
         sum(reported) if len(reported) == len(leading) else None,
         sum(sizes.values()),
         is_whole and certain.issuperset(having),
-        tuple(OnBroker(broker, replicas, sizes.get(broker)) for broker, replicas in sorted(having.items())),
+        [BrokerSize(broker=broker, replicas=having[broker], size_bytes=sizes.get(broker)) for broker in sorted(having)],
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.topics.sizes import OnBroker, sum_up
+from logctl.admin.topics.sizes import sum_up
 from logctl.client.admin.log_dirs import BrokerLogDir, Directories, LogDirReplica
 from logctl.common.errors import LogctlError, OperationFailed
 
@@ -37,7 +37,10 @@ def test_sizes_are_summed_for_leaders_and_for_all_replicas() -> None:
     )
     [size] = sum_up([topic("a", (1, (1, 2)), (2, (2, 1)))], reports)
     assert (size.leader_bytes, size.all_bytes, size.complete) == (108, 205, True)
-    assert size.brokers == (OnBroker(1, 2, 107), OnBroker(2, 2, 98))
+    assert size.brokers == [
+        {"broker": 1, "replicas": 2, "size_bytes": 107},
+        {"broker": 2, "replicas": 2, "size_bytes": 98},
+    ]
 
 
 def test_a_future_replica_counts_for_disk_space_only() -> None:
@@ -61,6 +64,9 @@ def test_a_missing_size_is_unknown() -> None:
         [topic("a", (1, (1,)), (2, (2,))), topic("n", (None, (1,))), topic("e", (1, (1, 3)))], reports
     )
     assert (led_there.leader_bytes, led_there.all_bytes, led_there.complete) == (None, 5, False)
-    assert led_there.brokers == (OnBroker(1, 1, 5), OnBroker(2, 1, None))
+    assert led_there.brokers == [
+        {"broker": 1, "replicas": 1, "size_bytes": 5},
+        {"broker": 2, "replicas": 1, "size_bytes": None},
+    ]
     assert (without_leader.leader_bytes, without_leader.complete) == (None, False)
     assert elsewhere.complete is False, "broker 3 was not asked"
