@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.journal.team_topics import LEASE_PREFIX
@@ -14,7 +14,7 @@ from logctl.client.admin.coordinator_faults import (
     probe_coordinators,
 )
 from logctl.client.admin.group_kinds import Group
-from logctl.client.admin.groups import GroupOverview, describe, list_broker_groups
+from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe, list_broker_groups
 from logctl.client.coordinators import GROUP, Coordinators, find_coordinators
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import near_names
@@ -146,13 +146,9 @@ def describe_groups(coordinators: Coordinators, selection: GroupSelection, deadl
 
     Raises OperationFailed, with near names, when none of those named exists.
     """
-    cluster = coordinators.cluster
     kinds, failures = select_groups(coordinators, selection, deadline)
-    groups, refused, unknown = describe(coordinators, kinds, deadline)
-    failures.update(refused)
-    if unknown:
-        _explain_unknown(cluster, unknown, groups, failures, deadline)
-    return FoundGroups([groups[name] for name in sorted(groups)], failures, cluster.cluster_id)
+    groups = existing_groups(coordinators.cluster, describe(coordinators, kinds, deadline), failures, deadline)
+    return FoundGroups([groups[name] for name in sorted(groups)], failures, coordinators.cluster.cluster_id)
 
 
 def select_groups(
@@ -173,14 +169,14 @@ def select_groups(
     return listed, dict(listing.failures)
 
 
-def _explain_unknown(
-    cluster: Cluster,
-    unknown: Sequence[str],
-    groups: Mapping[str, Group],
-    failures: dict[str, LogctlError],
-    deadline: Deadline,
-) -> None:
-    """Report the names that no coordinator could describe. Raises when nothing else was found."""
+def existing_groups(
+    cluster: Cluster, described: GroupDescriptions, failures: dict[str, LogctlError], deadline: Deadline
+) -> dict[str, Group]:
+    """Return the described groups, and add the other names to `failures`. Raises when all names are unknown."""
+    groups, refused, unknown = described
+    failures.update(refused)
+    if not unknown:
+        return groups
     existing = {group.name: group for group in served_groups(cluster, GroupSelection(), deadline).groups}
     for name in unknown:
         failures[name] = unknown_group(name, existing)
@@ -190,6 +186,7 @@ def _explain_unknown(
             if len(unknown) == 1
             else NotFound(f"the following groups do not exist: {', '.join(unknown)}", failures[unknown[0]].hint)
         )
+    return groups
 
 
 class UnknownGroup(NotFound):

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Container, Mapping
 from operator import attrgetter
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from logctl.admin.groups.groups import FoundGroups, GroupSelection, select_groups, unknown_group
-from logctl.admin.groups.groups import list_groups as list_all
+from logctl.admin.groups.groups import FoundGroups, GroupSelection, existing_groups, select_groups
 from logctl.admin.groups.lag_ages import TimeLagReader
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.share_lag import share_lag
@@ -29,11 +28,8 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.reading import connect_ahead, together
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError, NotFound
+from logctl.common.errors import LogctlError
 from logctl.common.patterns import is_pattern
-
-if TYPE_CHECKING:
-    pass
 
 _PLACE: Final = attrgetter("topic", "partition")
 
@@ -106,37 +102,17 @@ def _groups_and_positions(
 ) -> tuple[dict[str, Group], dict[str, StoredOffsets]]:
     """Describe the groups and fetch their positions. A reading asks for the commits before it has the groups' types."""
     if coordinators.cluster.reading is None:
-        groups, fetched = _groups(coordinators, wanted, failures, deadline), None
+        described, fetched = describe_listed(coordinators, wanted, deadline), None
     else:
         coordinators.locate(wanted, deadline)
         names = [name for name, listed in wanted.items() if listed is None or listed.kind.lower() != SHARE]
-        groups, fetched = together(
+        described, fetched = together(
             coordinators.cluster,
-            lambda: _groups(coordinators, wanted, failures, deadline),
+            lambda: describe_listed(coordinators, wanted, deadline),
             lambda: fetch_entries(coordinators.copy(), names, deadline, needed=metadata.partitions or ()),
         )
+    groups = existing_groups(coordinators.cluster, described, failures, deadline)
     return groups, positions_of(coordinators, groups, failures, deadline, metadata, fetched)
-
-
-def _groups(
-    coordinators: Coordinators,
-    wanted: Mapping[str, GroupOverview | None],
-    failures: dict[str, LogctlError],
-    deadline: Deadline,
-) -> dict[str, Group]:
-    described = describe_listed(coordinators, wanted, deadline)
-    failures.update(described.failures)
-    if described.unknown:
-        existing = {group.name: group for group in list_all(coordinators.cluster, GroupSelection(), deadline).groups}
-        failures.update((name, unknown_group(name, existing)) for name in described.unknown)
-        if set(failures) == set(described.unknown) == set(wanted):
-            first = failures[described.unknown[0]]
-            raise (
-                first
-                if len(wanted) == 1
-                else NotFound(f"the following groups do not exist: {', '.join(described.unknown)}", first.hint)
-            )
-    return described.groups
 
 
 def describe_listed(

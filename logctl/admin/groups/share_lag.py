@@ -9,17 +9,12 @@ later bound, which gives the least that the time lag can be.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag, ShareState
 from logctl.admin.groups.stored_offsets import StoredOffset, StoredOffsets
 from logctl.client.admin.group_kinds import Group, Member
 from logctl.client.admin.partition_offsets import Edges
 from logctl.client.admin.share_windows import ShareReport
 from logctl.client.positions import TopicPartition
-
-if TYPE_CHECKING:
-    pass
 
 
 def share_lag(group: Group, topics: StoredOffsets, report: ShareReport, ends: Edges) -> GroupLag:
