@@ -320,22 +320,18 @@ class TriggerCompaction(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         topics = list(self.settings)
         what = topics[0] if len(topics) == 1 else counted(len(topics), "topic")
-        stays = tuple(
-            Change(compaction_of(name), {"configs": dict(own)}, {"configs": dict(own)})
+        before = {name: operator_settings(own, self.left_open.get(name)) for name, own in self.settings.items()}
+        changes = tuple(
+            Change(compaction_of(name), {"configs": dict(own)}, {"configs": {**own, **before[name]}})
             for name, own in self.settings.items()
         )
         partitions = [list(partition) for partition in self.places]
         if self.has_request:
             sentence = f"compact {counted(len(self.places), 'partition')} now"
             step = Step(trigger.name, sentence, TriggerArguments(places=partitions, waits=self.waits))
-            return Plan(f"compact {what}", changes=stays, steps=(step,), wants=self.wants())
+            return Plan(f"compact {what}", changes=changes, steps=(step,), wants=self.wants())
         marking = f"write a transaction marker to {counted(len(partitions), 'partition')}, " * self.closes_segments
         sentence = f"set {TEMPORARY_TEXT} on {what}, {marking}wait for the log cleaner, and restore the settings"
-        before = {name: operator_settings(own, self.left_open.get(name)) for name, own in self.settings.items()}
-        changes = tuple(
-            Change(compaction_of(name), {"configs": dict(own)}, {"configs": {**own, **before[name]}})
-            for name, own in self.settings.items()
-        )
         arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
         step = Step(trigger_by_settings.name, sentence, arguments)
         warnings = [
