@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -25,11 +26,8 @@ _USUAL_TRANSACTION_MS: Final = 60_000
 
 
 def missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    holding: dict[int, int] = {}
-    for topic in view.topics.values():
-        for partition in topic.partitions:
-            for broker in partition.replicas:
-                holding[broker] = holding.get(broker, 0) + 1
+    partitions = (partition for topic in view.topics.values() for partition in topic.partitions)
+    holding = Counter(broker for partition in partitions for broker in partition.replicas)
     for broker in sorted((holding.keys() | view.fenced) - view.brokers.keys()):
         state = "the broker is fenced" if broker in view.fenced else "the broker is offline"
         holds = f", and holds {counted(holding[broker], 'replica')}" if broker in holding else ""

@@ -64,15 +64,12 @@ def _movable_sizes(view: ClusterView, source: int, destination: int) -> Iterator
 
 def _by_bytes(view: ClusterView) -> Iterator[Cause]:
     """A cordoned broker is meant to be empty."""
-    usable = {
-        broker: directories
-        for broker, directories in view.log_dirs.items()
-        if not all(entry.cordoned for entry in directories)
-    }
+    shares = byte_shares(view)
+    usable = {broker: view.log_dirs[broker] for broker in shares}
     if len(usable) < 2 or view.silent or any(entry.failure for entries in usable.values() for entry in entries):
         return
     loads = {broker: sum(entry.size_bytes for entry in directories) for broker, directories in usable.items()}
-    shares, mean_bytes = byte_shares(view), sum(loads.values()) / len(loads)
+    mean_bytes = sum(loads.values()) / len(loads)
     scaled = {broker: round(load * mean_bytes / (shares[broker] or 1)) for broker, load in loads.items()}
     gap = _gap(scaled, _MIN_GAP_BYTES)
     if gap is None:

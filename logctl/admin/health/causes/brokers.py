@@ -13,7 +13,6 @@ from logctl.admin.health.causes.evidence import (
     effects_of,
     outside_recovered_quorum,
     severity_of,
-    topic_of,
 )
 from logctl.admin.health.causes.model import (
     Cause,
@@ -68,7 +67,7 @@ def broker_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) 
     lost_quorum = any(map(_is_quorum_loss, unexplained.findings))
     for broker in sorted(down):
         own = _take_own(unexplained, broker)
-        found = [finding for finding in of_topics if topic_of(finding) in damage.topics[broker]] + own + shared
+        found = [finding for finding in of_topics if finding.name in damage.topics[broker]] + own + shared
         shared = []
         if found or evidence.complete:
             yield _broker_down(evidence, broker, down, damage, found, lost_quorum)
@@ -93,7 +92,7 @@ def stall_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause
 
 
 def _take_of_topics(unexplained: Unexplained, topics: set[str]) -> list[HealthFinding]:
-    return unexplained.take(lambda finding: _is_about_replicas(finding) and topic_of(finding) in topics)
+    return unexplained.take(lambda finding: _is_about_replicas(finding) and finding.name in topics)
 
 
 def _advertised_errors(view: ClusterView) -> list[LogctlError]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.health.causes.evidence import Evidence, Unexplained, outside_recovered_quorum, topic_of
+from logctl.admin.health.causes.evidence import Evidence, Unexplained, outside_recovered_quorum
 from logctl.admin.health.causes.model import Cause, brokers_text, cause, change_remedy
 from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.leaderless import why_leaderless
@@ -21,7 +21,7 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
     if not waiting or not any(finding.check == "offline-partitions" for finding in evidence.findings):
         return
     topics = {partition.topic for partition in waiting}
-    unexplained.take(lambda finding: finding.check in _EXPLAINED and topic_of(finding) in topics)
+    unexplained.take(lambda finding: finding.check in _EXPLAINED and finding.name in topics)
     absent = {broker for partition in waiting for broker in partition.absent}
     first = "every replica runs, so"
     if outside := absent & outside_recovered_quorum(evidence.view):

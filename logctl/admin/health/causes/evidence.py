@@ -234,12 +234,8 @@ def partitions_text(findings: Sequence[HealthFinding]) -> str:
 
 def topics_text(findings: Iterable[HealthFinding]) -> str:
     """Internal topics come last."""
-    names = sorted(map(topic_of, findings), key=lambda name: name.startswith("__"))
+    names = sorted((finding.name for finding in findings), key=lambda name: name.startswith("__"))
     return join_names(names)
-
-
-def topic_of(finding: HealthFinding) -> str:
-    return finding.name
 
 
 def finding_text(finding: HealthFinding) -> str:

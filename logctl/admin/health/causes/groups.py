@@ -31,6 +31,7 @@ from logctl.admin.lag.words import (
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.plugins import hooks
+from logctl.client.positions import by_topic
 from logctl.common.system import shell_words
 
 if TYPE_CHECKING:
@@ -473,10 +474,8 @@ def _lost(backlog: Backlog) -> Cause | None:
     behind = [judged for judged in backlog.partitions if judged[0].lost]
     if not behind:
         return None
-    numbers: dict[str, list[str]] = {}
-    for entry, _ in behind:
-        numbers.setdefault(entry.topic, []).append(str(entry.partition))
-    topics = [f"{topic}:{','.join(partitions)}" for topic, partitions in numbers.items()]
+    numbers = by_topic(entry[:2] for entry, _ in behind)
+    topics = [f"{topic}:{','.join(map(str, partitions))}" for topic, partitions in numbers.items()]
     lost = _lost_records(backlog)
     hint = (
         "after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "

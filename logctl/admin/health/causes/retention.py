@@ -9,7 +9,7 @@ from logctl.admin.changes.config_values import is_true
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.health.causes.evidence import LocalRetention, RetentionRules
 from logctl.admin.health.causes.tier import is_upload_stuck
-from logctl.admin.topics.tier_status import COPY_DISABLE, tier_status, topic_tier
+from logctl.admin.topics.tier_status import COPY_DISABLE, remote_parts, tier_status, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
@@ -70,11 +70,10 @@ def tiered_sizes(
 ) -> dict[tuple[str, int], int]:
     """The bytes that count towards retention.bytes, for the partitions of tiered topics with that limit."""
     topics = [name for name, rules in retention.items() if rules.local and rules.retention_bytes >= 0]
-    tiered = tier_status(cluster, topics, deadline).topics.values() if topics else ()
+    tiered = remote_parts(cluster, topics, deadline).values() if topics else ()
     return {
         partition.place: partition.local_bytes + partition.remote_only_bytes
-        for topic in tiered
-        for partition in topic.partitions
+        for partition in tiered
         if partition.local_bytes is not None and partition.remote_only_bytes is not None
     }
 
