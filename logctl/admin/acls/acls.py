@@ -57,15 +57,11 @@ class RulesArguments(TypedDict):
 
 def list_rules(cluster: Cluster, wanted: Filter, deadline: Deadline) -> list[Rule]:
     """Return the rules that match, in a fixed order. Raises OperationFailed where the cluster keeps none."""
-    return [rule for rule in _all_rules(cluster, deadline) if wanted.matches(rule)]
-
-
-def _all_rules(cluster: Cluster, deadline: Deadline) -> list[Rule]:
     need(cluster, "DescribeAcls", deadline)
     acls = describe_acls(cluster, "ACLs", deadline)
     if isinstance(acls, LogctlError):
         raise _with_hint(acls)
-    return sorted(map(rule_of, acls))
+    return sorted(filter(wanted.matches, map(rule_of, acls)))
 
 
 def _with_hint(error: LogctlError) -> LogctlError:
@@ -75,7 +71,7 @@ def _with_hint(error: LogctlError) -> LogctlError:
 
 def observe_acls(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Read the states of the ACLs with these names; '*' stands for all ACLs."""
-    rules = _all_rules(session.cluster, session.deadline)
+    rules = list_rules(session.cluster, Filter(), session.deadline)
     states: dict[str, State] = {str(rule): _state(rule) for rule in rules}
     has_numbers = bool(description_of(session.cluster, session.deadline).fact(Trait.PRINCIPAL_NAMES).obstacle)
     states[EVERY.name] = {"rules": [rule._asdict() for rule in rules], "has_account_numbers": has_numbers}
