@@ -17,6 +17,7 @@ from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
+from logctl.admin.groups.groups import owners_of
 from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
 from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.admin.groups import delete_group, describe
@@ -64,17 +65,11 @@ def group_states(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
 
 
 def _state(group: Group, topics: StoredOffsets, topic_ids: Mapping[str, bytes]) -> dict[str, Any]:
-    reads = {
-        key((topic, number)): member.sentence
-        for member in group.members
-        for topic, numbers in (member.assignment or {}).items()
-        for number in numbers
-    }
     state: dict[str, Any] = {
         "type": group.kind,
         "state": group.state,
         "members": [member.sentence for member in group.members],
-        "reads": reads,
+        "reads": {key(at): member.sentence for at, member in owners_of(group).items()},
         "offsets": offsets_by_key(topics),
     }
     for topic, commits in topics.items():

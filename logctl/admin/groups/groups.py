@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.journal.team_topics import LEASE_PREFIX
 from logctl.client.admin.coordinator_faults import (
@@ -13,7 +13,7 @@ from logctl.client.admin.coordinator_faults import (
     listing_failures,
     probe_coordinators,
 )
-from logctl.client.admin.group_kinds import Group
+from logctl.client.admin.group_kinds import Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe, list_broker_groups
 from logctl.client.coordinators import GROUP, Coordinators, find_coordinators
 from logctl.client.deadline import Backoff, Deadline
@@ -23,6 +23,9 @@ from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 from logctl.wire import errors
+
+if TYPE_CHECKING:
+    from logctl.client.positions import TopicPartition
 
 PLAYBOOK_LOCK_GROUP: Final = "logctl-playbooks"
 """The group whose member holds the lock of playbooks. It reads no topic."""
@@ -187,6 +190,15 @@ def existing_groups(
             else NotFound(f"the following groups do not exist: {', '.join(unknown)}", failures[unknown[0]].hint)
         )
     return groups
+
+
+def owners_of(group: Group) -> dict[TopicPartition, Member]:
+    return {
+        (topic, number): member
+        for member in group.members
+        for topic, numbers in (member.assignment or {}).items()
+        for number in numbers
+    }
 
 
 class UnknownGroup(NotFound):

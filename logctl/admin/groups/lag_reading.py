@@ -10,7 +10,7 @@ from collections.abc import Collection, Container, Mapping
 from operator import attrgetter
 from typing import Final
 
-from logctl.admin.groups.groups import FoundGroups, GroupSelection, existing_groups, select_groups
+from logctl.admin.groups.groups import FoundGroups, GroupSelection, existing_groups, owners_of, select_groups
 from logctl.admin.groups.lag_ages import TimeLagReader
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag, PartitionLag
 from logctl.admin.groups.share_lag import share_lag
@@ -129,15 +129,6 @@ def describe_listed(
 
 def _is_empty(listed: GroupOverview) -> bool:
     return bool(listed.kind) and listed.state.lower() in IDLE_STATES
-
-
-def owners_of(group: Group) -> dict[TopicPartition, Member]:
-    return {
-        (topic, number): member
-        for member in group.members
-        for topic, numbers in (member.assignment or {}).items()
-        for number in numbers
-    }
 
 
 def _of_topics(

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
-from logctl.admin.groups.groups import GroupSelection, select_groups, unknown_group
+from logctl.admin.groups.groups import GroupSelection, owners_of, select_groups, unknown_group
 from logctl.admin.groups.lag_figures import GroupLag
-from logctl.admin.groups.lag_reading import consumer_lag, describe_listed, owners_of
+from logctl.admin.groups.lag_reading import consumer_lag, describe_listed
 from logctl.admin.groups.share_lag import share_lag
 from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
