@@ -348,3 +348,18 @@ class Unresolved(Protocol):
     def check(self) -> None: ...
 
     def resolve(self, session: Session) -> Operation: ...
+
+
+class SimpleOperation(NamedTuple):
+    """An operation without arguments to check, made of a request and the function that plans from its snapshot."""
+
+    request: SnapshotRequest
+    planner: Callable[[Snapshot], Plan]
+
+    def check(self) -> None: ...
+
+    def wants(self) -> SnapshotRequest:
+        return self.request
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        return self.planner(snapshot)

@@ -39,21 +39,6 @@ class StepReview(NamedTuple):
     """Returns the snapshot after the step, where later steps build on the step: an election follows a move."""
 
 
-class StepOperation(NamedTuple):
-    """The operation for a step that no command plans on its own."""
-
-    request: SnapshotRequest
-    planner: Callable[[Snapshot], Plan]
-
-    def check(self) -> None: ...
-
-    def wants(self) -> SnapshotRequest:
-        return self.request
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        return self.planner(snapshot)
-
-
 class OnlyListed(OperationFailed):
     """A plan can be resumed or undone only where it began."""
 

@@ -146,7 +146,8 @@ class RollBack(NamedTuple):
         self.limits.check()
 
     def resolve(self, session: Session) -> Operation:
-        from logctl.admin.journal.review import StepOperation, with_claimed_author
+        from logctl.admin.changes.operation import SimpleOperation
+        from logctl.admin.journal.review import with_claimed_author
 
         name, targets, record = find_reassignment(self.source, session.cluster, session.deadline, for_rollback=True)
         if record is not None:
@@ -164,4 +165,4 @@ class RollBack(NamedTuple):
         moves = Reassign(None, self.limits, back, f"roll back {name}")
         if record is None or not record.is_foreign:
             return moves
-        return StepOperation(moves.wants(), lambda snapshot: with_claimed_author(moves.plan(snapshot), record))
+        return SimpleOperation(moves.wants(), lambda snapshot: with_claimed_author(moves.plan(snapshot), record))

@@ -10,9 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.operation import Change, Operation, Plan, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, SimpleOperation, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
-from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.features import ChangeFeatures
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, addition, voter
 
@@ -52,4 +51,4 @@ def grow_quorum(candidates: Sequence[Candidate]) -> Operation:
         notes = () if steps else ("no voter needs to be added to the metadata quorum",)
         return Plan(title, tuple(changes), tuple(steps), notes, wants=wants)
 
-    return StepOperation(wants, plan)
+    return SimpleOperation(wants, plan)

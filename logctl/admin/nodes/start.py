@@ -17,11 +17,10 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.admin.nodes.local_start import start_folder
 from logctl.client.deadline import Backoff, Deadline
@@ -60,7 +59,7 @@ class StartRequest(NamedTuple):
         nodes = tuple(here[node_id] for node_id in dict.fromkeys(self.node_ids))
         warnings = *_volume_warnings(nodes), *_majority_warnings(nodes, here.values())
         wants = SnapshotRequest(resources=tuple(_resource(node.node_id, node.log_dir) for node in nodes))
-        return StepOperation(wants, partial(_plan, nodes, warnings, wants))
+        return SimpleOperation(wants, partial(_plan, nodes, warnings, wants))
 
 
 def _volume_warnings(starting: Sequence[LocalNode]) -> list[str]:

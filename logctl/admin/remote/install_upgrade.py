@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
-from logctl.admin.changes.operation import Operation, Plan, merge_plans
+from logctl.admin.changes.operation import Operation, Plan, SimpleOperation, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.executable import LogctlExecutable
 from logctl.admin.remote.programs import ProgramChoice, replacement
@@ -35,7 +34,7 @@ def without_upgrade(installation: Operation, reason: str) -> Operation:
         warning = f"running nodes keep their executable: {reason}; change it with `logctl node upgrade`"
         return plan._replace(warnings=(*plan.warnings, warning))
 
-    return StepOperation(installation.wants(), warned)
+    return SimpleOperation(installation.wants(), warned)
 
 
 def with_upgrade(
@@ -46,7 +45,7 @@ def with_upgrade(
         nodes = inventory_nodes(session, names, RollingOptions(blocking=False))
         upgrade = replacement(session, nodes, ProgramChoice(executable))
         wants = upgrade.wants()._replace(resources=installation.wants().resources)
-        return StepOperation(wants, partial(_combined_plan, installation, upgrade))
+        return SimpleOperation(wants, partial(_combined_plan, installation, upgrade))
     except Cancelled:
         raise
     except LogctlError as error:

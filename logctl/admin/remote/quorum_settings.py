@@ -13,12 +13,11 @@ from typing import Final, NamedTuple, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import Outcomes, explained
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, node_hosts
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.review import StepOperation
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.file_edits import Edits, edit_settings
 from logctl.admin.remote.joining import has_listening_server
@@ -133,7 +132,7 @@ def with_voter_settings(session: Session, operation: Operation, left_out: Collec
     """Extend a checked operation that may change the voters. `left_out`: the machines whose files the operation writes
     itself."""
     site = QuorumSite.read(session)
-    return StepOperation(operation.wants(), lambda snapshot: site.refreshed(operation.plan(snapshot), left_out))
+    return SimpleOperation(operation.wants(), lambda snapshot: site.refreshed(operation.plan(snapshot), left_out))
 
 
 def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -12,11 +12,10 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
-from logctl.admin.changes.operation import Operation, Risk, Step
+from logctl.admin.changes.operation import Operation, Risk, SimpleOperation, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.events import last_event, refuse_failure
@@ -179,7 +178,7 @@ def services_restart(nodes: InventoryNodes, command: Sequence[str] = ()) -> Oper
     """`command` runs on each machine before its restart."""
     steps = tuple(_restart_step(nodes, host, command) for host in nodes.hosts)
     title = f"restart {', '.join(host.name for host in nodes.hosts)}"
-    return StepOperation(SnapshotRequest(None), lambda snapshot: restart_plan(title, steps, nodes.warnings(snapshot)))
+    return SimpleOperation(SnapshotRequest(None), lambda snapshot: restart_plan(title, steps, nodes.warnings(snapshot)))
 
 
 def _restart_step(nodes: InventoryNodes, host: RemoteHost, command: Sequence[str]) -> Step:

@@ -12,11 +12,10 @@ from typing import Final, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction, explained
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, SimpleOperation, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.review import StepOperation
 from logctl.admin.nodes.decommission import refuse_while_it_holds, wait_until_fenced
 from logctl.admin.nodes.join import wait_until_in
 from logctl.admin.remote.events import last_event
@@ -119,7 +118,7 @@ def units_start(hosts: Sequence[RemoteHost], cluster_id: str | None) -> Operatio
         title = f"start {', '.join(host.name for host in hosts)}"
         return Plan(title, tuple(changes), steps, tuple(notes), tuple(warnings), cluster_id, wants)
 
-    return StepOperation(wants, plan)
+    return SimpleOperation(wants, plan)
 
 
 @action("unit.start")

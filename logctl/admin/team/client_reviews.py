@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from logctl.admin.acls.acls import Grant, RevokeRules, RulesArguments, grant, revoke
 from logctl.admin.acls.rules import entry_of, rule_from, rule_of
-from logctl.admin.changes.operation import Change, Operation, Plan, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, SimpleOperation, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
 from logctl.admin.groups.members import RemoveMemberArguments, member_resource, remove
@@ -18,7 +18,7 @@ from logctl.admin.groups.operations import (
     state_of_group,
 )
 from logctl.admin.groups.reset import with_removal
-from logctl.admin.journal.review import StepOperation, reviews
+from logctl.admin.journal.review import reviews
 from logctl.admin.quotas.quotas import ChangeQuota, QuotaArguments, change_quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.admin.transactions.transactions import (
@@ -51,7 +51,7 @@ def review_offsets(arguments: SetOffsetsArguments) -> Operation:
         warnings = (lost,) if "metadata" in arguments else ()
         return Plan(title, (change,), (step,), warnings=warnings, not_undone=warnings, wants=wants)
 
-    setting = [StepOperation(wants, plan)] if wanted else []
+    setting = [SimpleOperation(wants, plan)] if wanted else []
     deleting = [DeleteOffsets(group, deleted, if_exists=True)] if deleted else []
     return CombinedOperation(title, (*setting, *deleting))
 
@@ -76,7 +76,7 @@ def review_member_removal(arguments: RemoveMemberArguments) -> Operation:
         step = Step(remove.name, sentence, seen)
         return Plan(title, (Change(resource, state, None),), (step,), wants=wants)
 
-    return StepOperation(wants, plan)
+    return SimpleOperation(wants, plan)
 
 
 @reviews(abort)
@@ -95,7 +95,7 @@ def review_grant(arguments: RulesArguments) -> Operation:
     """Grant the ACLs in the spelling by which risks and rules know them. An undo may restore an ACL without effect,
     which the command's own check would refuse."""
     granting = Grant(tuple(rule_of(entry_of(rule_from(fields))) for fields in arguments["rules"]))
-    return StepOperation(granting.wants(), granting.plan)
+    return SimpleOperation(granting.wants(), granting.plan)
 
 
 @reviews(revoke)

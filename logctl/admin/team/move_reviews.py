@@ -2,9 +2,19 @@
 
 from __future__ import annotations
 
-from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Risk, Step, Undo, merge_plans
+from logctl.admin.changes.operation import (
+    Change,
+    Operation,
+    Plan,
+    ReadyPlan,
+    Risk,
+    SimpleOperation,
+    Step,
+    Undo,
+    merge_plans,
+)
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
-from logctl.admin.journal.review import StepOperation, reviews
+from logctl.admin.journal.review import reviews
 from logctl.admin.listings.units import rate_text
 from logctl.admin.listings.wording import join_names
 from logctl.admin.moves.balance.waves import ReplicaMove
@@ -56,7 +66,7 @@ def review_wave(arguments: MoveArguments) -> Operation:
         step = Step(move_replicas.name, wave_sentence(moves) + pace, forth, undo=undo)
         return _plan_of("move replicas", changes, step)
 
-    return StepOperation(SnapshotRequest(topics, resources=(MOVES,)), plan)
+    return SimpleOperation(SnapshotRequest(topics, resources=(MOVES,)), plan)
 
 
 def _pace_text(arguments: MoveArguments) -> str:
@@ -84,7 +94,7 @@ def review_log_dir_move(arguments: LogDirArguments) -> Operation:
         title = f"move replicas between the log directories of broker {broker}"
         return merge_plans(title, [log_dir_plan(broker, wanted, now)] if wanted else [], None)
 
-    return StepOperation(SnapshotRequest(resources=tuple(rows)), plan)
+    return SimpleOperation(SnapshotRequest(resources=tuple(rows)), plan)
 
 
 @reviews(set_throttles)

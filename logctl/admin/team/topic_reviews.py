@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from logctl.admin.changes.operation import Change, Operation, Plan, Step
+from logctl.admin.changes.operation import Change, Operation, Plan, SimpleOperation, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.compaction.cleaner_settings import (
     CloseTriggers,
@@ -18,7 +18,7 @@ from logctl.admin.compaction.cleaner_settings import (
 )
 from logctl.admin.compaction.compaction import TriggerArguments, TriggerCompaction, trigger
 from logctl.admin.configs.changes import Append, ChangeSettings, ConfigArguments, Edit, Subtract, change_settings
-from logctl.admin.journal.review import StepOperation, reviews
+from logctl.admin.journal.review import reviews
 from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.elections import Elect, ElectArguments, ElectionType, elect
 from logctl.admin.topics.changes import (
@@ -64,7 +64,7 @@ def review_growth(arguments: AddPartitionsArguments) -> Operation:
         step = Step(grow.name, title, arguments)
         return Plan(title, (change,), (step,), wants=adding.wants())
 
-    return StepOperation(adding.wants(), plan)
+    return SimpleOperation(adding.wants(), plan)
 
 
 @reviews(change_settings)
@@ -102,7 +102,7 @@ def review_trim(arguments: TrimArguments) -> Operation:
             steps = [with_policy(step, _present(snapshot, step.trimmed_topics[0], claimed)) for step in steps]
         return planned._replace(steps=tuple(steps))
 
-    return StepOperation(trimming.wants()._replace(topics=tuple(by_topic(trimming.cuts)), configs=True), plan)
+    return SimpleOperation(trimming.wants()._replace(topics=tuple(by_topic(trimming.cuts)), configs=True), plan)
 
 
 @reviews(restore_policy)
@@ -118,7 +118,7 @@ def review_policy(arguments: PolicyArguments) -> Operation:
         own = OpenTrim("", claimed, has_ended=False, is_foreign=True).own_settings(present)
         return change._replace(changes=own).plan(snapshot)
 
-    return StepOperation(change.wants()._replace(configs=True), plan)
+    return SimpleOperation(change.wants()._replace(configs=True), plan)
 
 
 def _present(snapshot: Snapshot, topic: str, claimed: OwnSettings) -> OwnSettings:
@@ -158,7 +158,7 @@ def _compaction(rows: Sequence[Sequence[Any]], options: TriggerCompaction) -> Op
         steps = (step._replace(sentence=f"{', '.join(own)}: {step.sentence}") for step in planned.steps)
         return planned._replace(steps=tuple(steps))
 
-    return StepOperation(SnapshotRequest(resources=resources), plan)
+    return SimpleOperation(SnapshotRequest(resources=resources), plan)
 
 
 @reviews(restore)

@@ -22,6 +22,6 @@ def test_a_trim_by_time_keeps_every_record_from_that_time_on(logctl):
 def test_a_deletion_is_refused_while_a_protected_group_may_be_unseen(logctl, monkeypatch, tmp_path, silent, code):
     (rules := tmp_path / "rules.yaml").write_text("protected: [{groups: billing, message: Ask.}]")
     logctl(f"context add site -b {logctl.bootstrap} --rules {rules}")
-    monkeypatch.setattr(groups, "meant", lambda *_: ({}, {silent: DeadlineExceeded("no answer")}))
+    monkeypatch.setattr(groups, "select_groups", lambda *_: ({}, {silent: DeadlineExceeded("no answer")}))
     logctl("topic delete @ -y -C site", code)
     assert ("DeleteTopics" in logctl.writes) == (code == 0)
