@@ -167,7 +167,8 @@ class TopicForecast:
 def _edited(name: str, value: str | None, edit: Any) -> str | None:
     """Return an entity's own value after an edit. Brokers edit a list without an own value from Kafka's default."""
     if not isinstance(edit, Mapping):
-        return None if edit is None else str(edit).strip()
+        text = None if edit is None else str(edit).strip()
+        return text.lower() if text and text.lower() in ("true", "false") else text
     present = entries_of(value or "") if value is not None or name != POLICY else ["delete"]
     entries = dict.fromkeys((*present, *edit.get("append", ())))
     return ",".join(entry for entry in entries if entry not in edit.get("subtract", ()))
