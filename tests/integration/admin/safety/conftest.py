@@ -92,3 +92,11 @@ def new_colleague(tmp_path_factory):
 @pytest.fixture
 def logctl(new_operator):
     return new_operator()
+
+
+@pytest.fixture
+def brief_watches(monkeypatch):
+    """Shorten the pauses in which a restore looks for producers, for tests that write only at known moments."""
+    monkeypatch.setattr("logctl.admin.restoring.closing._QUIET_S", 0.001)
+    monkeypatch.setattr("logctl.admin.restoring.guard._WATCH_S", 0.001)
+    monkeypatch.setattr("logctl.services.backup.admin.replacing._WATCH_S", 0.001)
