@@ -2,6 +2,7 @@
 
 from contextlib import ExitStack, suppress
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 from support.change_laws.operator import Crash
@@ -11,12 +12,16 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.lease import leased
+from logctl.admin.journal.publishing import PublishingJournal
+from logctl.admin.journal.tables import DocumentTable
 from logctl.admin.journal.team_topics import LEASE_PREFIX
 from logctl.admin.runner import plan_or_continue
 from logctl.admin.team.closing import close_settled
+from logctl.admin.team.stopped_work import abandoned_work
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.consuming.group_member import GroupOccupied, ask_coordinator, leave_request
 from logctl.client.coordinators import Coordinators, GroupMetadata
+from logctl.common.errors import Declined, OperationFailed
 from logctl.wire.errors import ERRORS
 
 pytestmark = pytest.mark.smoke
@@ -199,3 +204,79 @@ def test_published_rules_bind_colleagues_and_protect_themselves(ann, bob, tmp_pa
     plan_id = finished(bob, f"topic delete {ann.topic} -y --override-rules OPS-7")
     ann("audit unshare --rules-only -y")
     assert "OPS-7" in ann(f"audit show {plan_id} -o json").out
+
+
+def test_entries_that_an_outage_held_back_are_published_by_the_next_change(ann, bob, session):
+    with patch.object(DocumentTable, "write", side_effect=OperationFailed("no leader")):
+        plan_id = finished(ann, SAFE_CHANGE)
+    ann("config set --topic @ retention.ms=-1")
+    assert plan_id not in journal_to_read(session.cluster).open_ids
+    bob(f"audit undo {plan_id} -y")
+    assert ann.settings() == {"retention.ms": "-1"}
+
+
+def test_closed_work_is_open_again_only_when_it_is_resumed(ann, bob, session):
+    plan_id = interrupted(ann, SAFE_CHANGE)
+    assert plan_id in {work.work_id for work in abandoned_work(session)}
+    bob(f"audit close {plan_id} -y")
+    ann("config set --topic @ retention.ms=-1")
+    assert plan_id not in journal_to_read(session.cluster).open_ids
+    interrupted(bob, f"audit resume {plan_id} -y")
+    assert plan_id in {work.work_id for work in abandoned_work(session)}
+    bob(f"audit resume {plan_id} -y")
+
+
+def test_a_later_change_closes_only_the_work_whose_aim_is_reached(ann, bob, session, monkeypatch):
+    monkeypatch.setattr("logctl.admin.team.closing.PATIENCE_S", 60.0)
+    reached, left = interrupted(ann, SAFE_CHANGE), interrupted(bob, SAFE_CHANGE)
+    bob(SAFE_CHANGE.replace("@", ann.topic))
+    close_settled(session, Plan(""), "another")
+    assert journal_to_read(session.cluster).open_ids & {reached, left} == {left}
+    bob(f"audit close {left} -y")
+
+
+def test_an_unreadable_journal_or_lease_ends_no_work(ann, bob):
+    plan_id = interrupted(ann, SAFE_CHANGE)
+    with patch.object(DocumentTable, "refresh", return_value=OperationFailed("no leader")):
+        bob(f"audit close {plan_id} -y", code=1)
+    with patch("logctl.admin.journal.lease.describe_classic", side_effect=OperationFailed("no coordinator")):
+        bob(f"audit close {plan_id} -y", code=5)
+    bob(f"audit close {plan_id} -y")
+
+
+def test_the_lease_of_a_finished_plan_stops_a_resume_and_an_undo(ann, bob, session):
+    plan_id = finished(ann, SAFE_CHANGE)
+    with leased(session, LEASE_PREFIX + plan_id, "carl", 60, 60):
+        bob(f"audit undo {plan_id} -y", code=5)
+        with pytest.raises(Declined):
+            PublishingJournal(session).take(plan_id)
+    assert ann.settings() == CHANGED
+
+
+def test_a_colleague_sets_and_deletes_offsets_as_the_author_would(ann, bob):
+    ann.write("ab")
+    ann("group reset @ --topic @:0 --to-earliest -y")
+    plan_id = interrupted(ann, "group reset @ --topic @ --to-latest -y")
+    for verb, offsets in ("resume", {0: 2, 1: 0}), ("undo", {0: 0}):
+        bob(f"audit {verb} {plan_id} -y")
+        assert ann.offsets() == offsets
+
+
+def test_a_colleague_plans_the_same_steps_as_the_author(ann, bob):
+    def steps(plan):
+        return [(step["action"], step["arguments"], step["risk"]) for step in plan["steps"]]
+
+    ann.write("ab")
+    ann("group reset @ --topic @ --to-earliest -y")
+    for line in (
+        "topic create @-new --partitions 3 --replication-factor 1 --config segment.ms=1d",
+        "topic alter @ --partitions 3",
+        "topic trim @:0 --before-offset 1",
+        "config set --topic @ cleanup.policy=compact",
+        "group delete @",
+        "acl grant --principal User:shop --operation read --topic @-new",
+        "quota set producer_byte_rate=10MiB --user @",
+    ):
+        own, plan_id = ann.plan(line), interrupted(ann, f"{line} -y")
+        assert steps(bob.plan(f"audit resume {plan_id}")) == steps(own)
+        bob(f"audit close {plan_id} -y")

@@ -88,6 +88,7 @@ def takeover(request, forge):
     return command
 
 
+@pytest.mark.smoke
 def test_a_disguised_deletion_is_previewed_as_a_deletion(bob, forge, takeover, name):
     command = takeover(step("topic.delete", name=name, diff=[LIE], implied=True))
     plan = bob.json(*command, "--dry-run")
@@ -101,6 +102,7 @@ def test_a_disguised_deletion_is_previewed_as_a_deletion(bob, forge, takeover, n
     assert name not in forge.topics()
 
 
+@pytest.mark.smoke
 def test_a_second_topic_in_the_arguments_is_shown_and_rated(bob, takeover, name):
     bob("topic", "create", f"{name}-2")
     each = [setting(name, "segment.ms", "86400000"), setting(f"{name}-2", "retention.ms", "1")]
@@ -118,6 +120,7 @@ def test_a_safe_plan_needs_a_confirmation(bob, takeover, name):
     bob(*takeover(step("config.change", **setting(name, "retention.ms", "-1"))), code=Exit.DECLINED)
 
 
+@pytest.mark.smoke
 def test_an_own_plan_needs_a_confirmation_once_another_machine_has_continued_it(bob, forge, name):
     bob("config", "set", "--topic", name, "max.message.bytes=2MiB")
     last = json.loads((bob.home / "state/logctl/journal.jsonl").read_text().splitlines()[-1])["id"]
@@ -146,6 +149,7 @@ def test_the_guard_and_the_rules_judge_the_real_steps(bob, forge, takeover, name
     assert name in forge.topics()
 
 
+@pytest.mark.smoke
 def test_no_entry_leads_to_a_file_or_an_address(bob, takeover, name, tmp_path):
     (password := tmp_path / "password").write_text("correct horse")
     os.utime(password, (0, 0))
@@ -184,6 +188,7 @@ def test_malformed_and_oversized_entries_are_counted(bob, forge):
     assert bob.json("audit", "list", "-b", forge.address)["skipped_entries"] == len(values)
 
 
+@pytest.mark.smoke
 def test_claimed_earlier_values_replace_only_temporary_values(bob, takeover, name):
     bob("config", "set", "--topic", name, "retention.ms=-1", "segment.ms=1d")
     topic_id = bob.json("topic", "delete", name, "--dry-run")["steps"][0]["arguments"]["id"]
@@ -228,6 +233,7 @@ def resume_honest(bob, forge):
         ("compact trigger", "min.cleanable.dirty.ratio=0.0 segment.ms=10000"),
     ],
 )
+@pytest.mark.smoke
 def test_an_honest_plan_restores_its_temporary_settings(bob, resume_honest, name, monkeypatch, command, temporary):
     offers = Cluster.offers
     monkeypatch.setattr(Cluster, "offers", lambda cluster, api: api != "CompactPartitions" and offers(cluster, api))
@@ -240,6 +246,7 @@ def test_an_honest_plan_restores_its_temporary_settings(bob, resume_honest, name
     assert own_settings(bob, name) == settings
 
 
+@pytest.mark.smoke
 def test_an_honest_plan_terminates_a_transaction(bob, forge, resume_honest, name):
     producer = Producer({"bootstrap.servers": forge.address, "transactional.id": name, "logger": SILENCE})
     producer.init_transactions(30)

@@ -32,7 +32,6 @@ def published(event):
     return entry
 
 
-@pytest.mark.slow
 def test_each_action_is_reviewed_or_listed_without_its_values():
     actions = {action.name for kind in kind_modules() for action in resource_kind(kind).actions}
     assert step_reviews().keys() == SHARED_ARGUMENTS.keys() <= actions
