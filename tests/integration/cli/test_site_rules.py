@@ -36,6 +36,7 @@ def write_rules(**sections):
     Path("rules.yaml").write_text(json.dumps(entries))
 
 
+@pytest.mark.smoke
 def test_every_path_to_a_protected_resource_is_refused(site, name, bootstrap):
     write_rules(protected=[{"topics": name, "groups": name}])
     site(f"topic create {name}")
@@ -63,6 +64,7 @@ def test_every_path_to_a_protected_resource_is_refused(site, name, bootstrap):
         assert f"{name} is protected: Ask first." in site(line, 5).err
 
 
+@pytest.mark.smoke
 def test_an_override_needs_a_reason_a_confirmation_and_the_journal(site, topic):
     write_rules(protected=[{"topics": topic, "against": "deletion"}])
     site(f"config set --topic {topic} retention.ms=-1 -y")
@@ -79,6 +81,7 @@ def test_an_override_needs_a_reason_a_confirmation_and_the_journal(site, topic):
 
 
 @pytest.mark.on_both
+@pytest.mark.smoke
 def test_conditions_see_the_defaults_of_the_brokers(site, topic):
     write_rules(topics=[{"require": "topic.replication_factor >= 3"}])
     assert "would have replication factor 1" in site(f"topic create {topic}-new", 5).err
@@ -95,6 +98,7 @@ def test_conditions_see_the_defaults_of_the_brokers(site, topic):
     site("config set --broker-defaults log.retention.ms=9d --dry-run")
 
 
+@pytest.mark.smoke
 def test_a_playbook_is_refused_before_its_first_step(site, name):
     write_rules(topics=[{"require": "topic.partitions <= 2"}])
     steps = [
@@ -126,6 +130,7 @@ def test_the_python_api_and_a_resume_follow_the_rules(site, topic):
     assert ": retired" in site("audit show last").out
 
 
+@pytest.mark.smoke
 def test_a_missing_file_refuses_changes_but_not_reads(site, topic, bootstrap):
     Path("rules.yaml").unlink()
     site(f"topic describe {topic}")
@@ -141,6 +146,7 @@ def test_context_listings_name_the_context_of_the_environment(site):
         assert "LOGCTL_CONTEXT" not in site(f"context {verb}", env={"LOGCTL_CONTEXT": "prod"}).err
 
 
+@pytest.mark.smoke
 def test_a_rule_with_unlike_types_refuses_only_what_it_has_to_judge(site, name, bootstrap):
     site(f"topic create {name}")
     write_rules(topics=[{"require": "topic.configs['retention.ms'] in [-1]"}])
@@ -151,6 +157,7 @@ def test_a_rule_with_unlike_types_refuses_only_what_it_has_to_judge(site, name, 
     site(f"config set --topic {name} retention.ms=-1 -y")
 
 
+@pytest.mark.smoke
 def test_a_topic_with_offsets_of_a_protected_group_is_not_deleted(site, name):
     site(f"topic create {name} {name}-unread")
     site(f"group reset {name} --topic {name} --to-earliest -y")
@@ -159,6 +166,7 @@ def test_a_topic_with_offsets_of_a_protected_group_is_not_deleted(site, name):
     site(f"topic delete {name}-unread -y")
 
 
+@pytest.mark.smoke
 def test_added_partitions_leave_a_protected_group_alone(site, name):
     site(f"topic create {name}")
     site(f"group reset {name} {name}-free --topic {name} --to-earliest -y")

@@ -66,6 +66,7 @@ def test_published_rules_bind_a_new_home(ann, job, address, monkeypatch):
         cluster.topic.delete("pay").preview()
 
 
+@pytest.mark.smoke
 def test_rules_are_previewed_checked_and_undone(ann, job):
     publish(ann)
     publish(ann, "protected: [{topcis: a}]", code=2)
@@ -82,6 +83,7 @@ def test_the_undo_of_the_first_rules_deletes_their_topic(ann):
     ann("topic", "describe", RULES_TOPIC, code=1)
 
 
+@pytest.mark.smoke
 def test_in_an_outage_the_last_rules_apply_and_unknown_rules_refuse(ann, job, monkeypatch):
     publish(ann)
     take_offline(monkeypatch)
@@ -94,6 +96,7 @@ def test_in_an_outage_the_last_rules_apply_and_unknown_rules_refuse(ann, job, mo
 
 
 @pytest.mark.parametrize("documents", [{}, {"rules": {"text": 1}}, {"rules": {"text": "topics: !include /a"}}])
+@pytest.mark.smoke
 def test_unusable_rules_refuse_until_they_are_replaced(ann, address, documents):
     ann("topic", "create", RULES_TOPIC)
     with team_table(address, RULES) as (cluster, table):
@@ -103,6 +106,7 @@ def test_unusable_rules_refuse_until_they_are_replaced(ann, address, documents):
     ann(*DELETION)
 
 
+@pytest.mark.smoke
 def test_the_rules_of_another_cluster_bind_nothing(ann, address):
     ann("topic", "create", RULES_TOPIC)
     with team_table(address, RULES) as (cluster, _):
@@ -162,6 +166,7 @@ def test_published_rules_bind_the_change_of_a_service_which_is_journalled_too(an
     assert "pay-value" in ann("audit", "list", "-b", address).out
 
 
+@pytest.mark.smoke
 def test_a_removed_mark_is_warned_of_and_the_rules_stay(ann, job, address):
     publish(ann)
     with team_table(address, DECLARATIONS) as (cluster, table):

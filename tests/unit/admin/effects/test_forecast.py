@@ -1,11 +1,12 @@
 """The forecast follows settings through steps, brokers and hidden topics."""
 
 import pytest
-from support.fakes.assessed import assessed
+from support.fakes.assessed import SnapshotReader, assessed
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, net_transitions
+from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.rules.published import parsed_rules
 from logctl.admin.rules.rules_file import broken_protections
 from logctl.client.admin.configs import Config, Entity, Layer
@@ -103,3 +104,40 @@ def test_merged_plans_have_one_change_for_a_resource_and_keep_their_aims():
     assert after == {"partitions": 2, "configs": {"a": "3", "b": None}}
     assert (merged.wants, merged.aims) == (SnapshotRequest(("a",), configs=True), {"quota": {"quotas": [1, 2]}})
     assert [step.about for step in merged.steps] == [(topic,), (topic,)]
+
+
+@pytest.mark.parametrize(
+    ("action", "arguments", "partitions", "factor"),
+    [
+        ("replicas.move", {"partitions": [["a", 0, [1]]]}, 2, 1),
+        ("replicas.move", {"partitions": [["a", 0, [1, 2, 3]]]}, 2, 2),
+        ("replicas.move", {"partitions": [["a", 0, [1, 2, 3]], ["a", 1, [1, 2, 3]]]}, 2, 3),
+        ("topic.add_partitions", {"name": "a", "total": 3}, 3, 2),
+        ("topic.add_partitions", {"name": "a", "total": 3, "assignment": [[1]]}, 3, 1),
+        ("topic.create", {"name": "b", "assignment": [[1, 2], [1]]}, 2, 1),
+    ],
+)
+def test_the_partition_with_the_fewest_replicas_gives_the_factor(action, arguments, partitions, factor):
+    topics = TopicForecast(SnapshotReader(topics=[TopicState("a", 2, 2, {0: (1, 2), 1: (1, 2)})]))
+    [(_, after, _, _)] = topics.advance(Step(action, "", arguments))
+    assert (after.partitions, after.replication_factor) == (partitions, factor)
+
+
+@pytest.mark.parametrize(
+    ("own", "change", "policy"),
+    [
+        ({}, {"append": ["compact"]}, "delete,compact"),
+        ({"cleanup.policy": "compact"}, {"append": ["compact"]}, "compact"),
+        ({"cleanup.policy": "compact,delete"}, {"subtract": ["compact"]}, "delete"),
+    ],
+)
+def test_a_list_is_edited_from_the_own_value_or_from_kafkas_default(own, change, policy):
+    topic = TopicState("a", own=own, inherited={"cleanup.policy": "compact"})
+    [transition] = forecast(edit("topic", "a", {"cleanup.policy": change}), topics=[topic]).transitions
+    assert transition.after.setting("cleanup.policy") == policy
+
+
+def test_a_deleted_topic_is_gone_only_from_its_branch_of_the_forecast():
+    trunk, shorten = TopicForecast(SnapshotReader(topics=TOPICS)), edit("topic", "own", {MS: "1"})
+    (branch := trunk.branch()).advance(Step("topic.delete", "", {"name": "own"}))
+    assert [len(topics.advance(shorten)) for topics in (branch, trunk)] == [0, 1]

@@ -118,3 +118,40 @@ def test_a_loop_over_the_settings_judges_each_setting_of_a_topic_that_is_selecte
     before = {"name": "a", "compression.type": "producer"}
     assert condition.objection(before, before | {"compression.type": "gzip"})
     assert not condition.objection(before, before | {"compression.type": "lz4"})
+
+
+LARGE_TOPICS = "topics: [{when: topic.partitions > 5, require: topic.replication_factor >= 3, message: m}]"
+
+
+def counts(partitions, factor):
+    return {name: count for name, count in (("partitions", partitions), ("replication_factor", factor)) if count}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_refused"),
+    [((1, 3), (1, 1), False), ((1, 1), (6, 1), True), ((6, 1), (7, 1), False), ((6, 2), (6, 1), True)],
+)
+def test_a_topic_that_enters_a_selection_must_meet_its_condition(before, after, is_refused):
+    [condition] = parsed_rules(LARGE_TOPICS).conditions
+    assert bool(condition.objection(counts(*before), counts(*after))) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("declared", "is_refused", "needed"),
+    [
+        ((6, 1), True, []),
+        ((6, 3), False, []),
+        ((1, None), False, []),
+        ((None, 3), False, []),
+        ((None, 1), False, ["partitions"]),
+        ((6, None), False, ["replication_factor"]),
+    ],
+)
+def test_a_declared_topic_is_judged_unless_a_default_decides(declared, is_refused, needed):
+    refusal, missing = parsed_rules(LARGE_TOPICS).conditions[0].judge_declared(counts(*declared))
+    assert (bool(refusal), missing) == (is_refused, needed)
+
+
+def test_another_forbidden_text_is_no_improvement():
+    before, after = ({"cleanup.policy": policy} for policy in ("compact,delete", "delete"))
+    assert objection("topic.cleanup_policy == 'compact'", before, after)
