@@ -1,8 +1,12 @@
 """Deletions and growth are confirmed, take only what was planned, and let no group skip or repeat records."""
 
 import json
+from contextlib import closing
 
 import pytest
+from confluent_kafka import Consumer
+from support.clients.librdkafka import SILENCE
+from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.topics.group_starts import GroupStarter, TopicGrowth
@@ -79,3 +83,35 @@ def test_growth_leaves_a_group_that_already_reads_a_new_partition(logctl):
         remains = list(GroupStarter(session, TopicGrowth(logctl.topic, range(2), "empty")).start())
     assert [entry.consequence.kind for entry in remains] == ["groups-not-started"]
     assert logctl.offsets() == {0: 1}
+
+
+def test_growth_starts_a_running_group_only_on_request_and_only_in_time(logctl, monkeypatch):
+    def failures(numbers):
+        with open_session(ClusterTarget(logctl.bootstrap), 60) as session:
+            return [entry.fails for entry in GroupStarter(session, TopicGrowth(logctl.topic, numbers, "all")).start()]
+
+    monkeypatch.setattr("logctl.admin.topics.group_starts._PATIENCE_S", 60.0)
+    settings = {"group.id": logctl.topic, "enable.auto.commit": False, "logger": SILENCE}
+    with closing(Consumer({"bootstrap.servers": logctl.bootstrap, **settings})) as consumer:
+        consumer.subscribe([logctl.topic], on_revoke=lambda *_: None)  # the member then rejoins only in a poll
+        wait_until(lambda: consumer.poll(0) or consumer.assignment(), "the consumer has partitions")
+        assert failures(range(1, 2)) == [True]
+        logctl("topic alter @ --partitions 3 -y")
+        assert logctl.offsets() == {}
+        assert failures(range(2, 3)) == []
+        wait_until(logctl.offsets, "the committed offset")
+        assert logctl.offsets() == {2: 0}
+
+
+def test_a_pattern_skips_the_topics_to_which_the_change_does_not_apply(logctl):
+    logctl("topic create @-compact --config cleanup.policy=compact")
+    plan = logctl.plan("compact trigger --matching @ --matching @-*")
+    assert [change["name"] for change in plan["changes"]] == [f"{logctl.topic}-compact"]
+
+
+def test_a_saved_trim_is_refused_after_a_change_of_the_retention(logctl):
+    logctl("config set --topic @ cleanup.policy=compact -y")
+    logctl.write("a")
+    plan = json.dumps(logctl.plan("topic trim @ --to-latest")).encode()
+    logctl("config set --topic @ retention.ms=30d -y")
+    assert (logctl.run("topic trim --plan - -y", stdin=plan).code, logctl.keys()) == (9, "a")
