@@ -11,5 +11,5 @@ from logctl.admin.topics.clone import CloneTopic
 @pytest.mark.parametrize("own", [{}, {"flush.ms": "500", "max.message.bytes": "2000000"}])
 def test_the_clone_of_a_closed_topic_is_open(own, closure):
     source = Topic("a", bytes(16), False, (Partition(0, 1, 0, (1,), (1,), ()),), marked(own, "restore", closure))
-    [step] = CloneTopic("a", "b").plan(Snapshot(topics={"a": source})).steps
+    [step] = CloneTopic("a", "b", original=source).plan(Snapshot()).steps
     assert step.arguments["configs"] == own
