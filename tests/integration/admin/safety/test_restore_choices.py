@@ -185,3 +185,11 @@ def test_the_rules_judge_each_lasting_effect_of_a_restore(logctl, restore, tmp_p
         logctl(f"{restore} {refused} -C site", code=5)
         logctl.plan(f"{restore} {allowed} -C site")
     rules.write_text("protected: []")
+
+
+def test_an_inherited_retention_that_would_delete_restored_records_is_raised(logctl, save, restore):
+    line = f"record produce {logctl.topic} --partition 0 --timestamp 2020-01-01T00:00Z"
+    assert logctl.run(line, stdin=b"old\n").code == 0
+    logctl(save)
+    configs = arguments(logctl, f"{restore} --as @-copy")["topic"]["configs"]
+    assert int(configs.get("retention.ms", 0)) > 365 * 86_400_000

@@ -12,6 +12,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.lease import leased
+from logctl.admin.journal.merged import MergedJournal
 from logctl.admin.journal.publishing import PublishingJournal
 from logctl.admin.journal.tables import DocumentTable
 from logctl.admin.journal.team_topics import LEASE_PREFIX
@@ -280,3 +281,20 @@ def test_a_colleague_plans_the_same_steps_as_the_author(ann, bob):
         own, plan_id = ann.plan(line), interrupted(ann, f"{line} -y")
         assert steps(bob.plan(f"audit resume {plan_id}")) == steps(own)
         bob(f"audit close {plan_id} -y")
+
+
+def test_held_back_entries_are_published_although_their_resume_was_published_first(ann, bob):
+    with patch.object(DocumentTable, "write", side_effect=OperationFailed("no leader")):
+        plan_id = interrupted(ann, SAFE_CHANGE)
+    with patch("logctl.admin.journal.publishing._publish_work", side_effect=OperationFailed("no leader")):
+        ann(f"audit resume {plan_id} -y")
+    ann("config set --topic @ retention.ms=-1")
+    bob(f"audit undo {plan_id} -y")
+    assert ann.settings() == {"retention.ms": "-1"}
+
+
+def test_no_work_counts_as_closed_while_the_journal_cannot_be_read(ann, session):
+    plan_id = ann.plan_id
+    assert plan_id in MergedJournal(session.cluster, whole=True).closed_ids
+    with patch.object(DocumentTable, "refresh", return_value=OperationFailed("no leader")):
+        assert not MergedJournal(session.cluster, whole=True).closed_ids

@@ -39,3 +39,13 @@ def test_replicas_that_are_leaving_do_not_count_towards_the_replication_factor()
     forecast.prepare([step])
     [transition] = forecast.advance(step)
     assert (transition.after.replicas, transition.after.replication_factor) == ({0: (2, 3), 1: (1, 2, 3)}, 2)
+
+
+def test_a_brokers_new_retention_outlasts_the_edit_of_another_setting():
+    name = "log.retention.ms"
+    layer = Layer(name, "100", "broker")
+    seen = Snapshot(settings={Entity("broker", "1"): [Config(*layer, False, False, False, "long", None, (layer,))]})
+    edits = {name: "500"}, {"message.max.bytes": "2000000"}, {name: "300"}
+    steps = tuple(Step("config.change", "", {"kind": "broker", "name": "1", "changes": edit}) for edit in edits)
+    risks = [step.risk for step in assessed(Plan("", steps=steps), seen).steps]
+    assert risks == [Risk.SAFE, Risk.SAFE, Risk.DESTRUCTIVE]
