@@ -110,6 +110,7 @@ class Collector:
         self._deliver = deliver
         self._began_s = time.monotonic()
         self._workers: dict[str, _Worker] = {}
+        self._is_closed = False
 
     @property
     def visible(self) -> Sequence[str]:
@@ -126,8 +127,8 @@ class Collector:
                 worker.due.set()
 
     def watch(self, sources: Sequence[PolledSource]) -> None:
-        """Read these sources from now on, and no others."""
-        wanted = {source.name: source for source in sources}
+        """Read these sources from now on, and no others. After `close`, no source is read."""
+        wanted = {} if self._is_closed else {source.name: source for source in sources}
         for name in [name for name in self._workers if name not in wanted]:
             self._workers.pop(name).stop()
         for name, source in wanted.items():
@@ -159,6 +160,7 @@ class Collector:
     def close(self) -> None:
         """Stop all workers; reads under way are cancelled."""
         workers = list(self._workers.values())
+        self._is_closed = True
         self.watch(())
         end_s = time.monotonic() + _END_TIMEOUT_S
         for worker in workers:

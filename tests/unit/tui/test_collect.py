@@ -22,3 +22,12 @@ def test_health_and_lag_begin_their_reads_together(monkeypatch, source, ended_s,
     monkeypatch.setattr(collect, "time", SimpleNamespace(monotonic=iter([0.0, ended_s]).__next__))
     pause_s = collect.Collector(None, None).pause_s(source, collect.Reading(source.name, **reading), 0)
     assert ended_s + pause_s == pytest.approx(next_s)
+
+
+def test_a_view_that_opens_while_the_dashboard_ends_starts_no_read(monkeypatch):
+    started = []
+    monkeypatch.setattr(collect._Worker, "start", lambda worker: started.append(worker.source.name))
+    collector = collect.Collector(None, None)
+    collector.close()
+    collector.watch([HEALTH])
+    assert started == []
