@@ -29,7 +29,6 @@ ALLOWED = {
     # Released names of client properties, and prefixes of the properties of other clients.
     "logctl/admin/contexts/edits.py": {"connect.url", "schema.registry.url", "backup_store", "backup-store"},
     # A field of every context.
-    "logctl/admin/contexts/contexts.py": {"backup_store"},
     "logctl/admin/contexts/context_file.py": {"backup_store"},
     "logctl/admin/contexts/property_names.py": {"schema.registry.basic.auth.user.info", "schema.registry.", "metrics."},
 }

@@ -55,7 +55,6 @@ STORED_TEXT = {
 }
 """The functions that read a log or a served format, which has only the sentence."""
 REPETITIONS = {
-    "admin/health/causes/incident_log.py:_title": "the mark of an unchecked cause",
     "admin/changes/executor.py:_with_name": "the resource, and Kafka's name of the error",
     "admin/changes/preview.py:_is_named": "the resource",
     "admin/health/causes/listing.py:repeats_finding": "a finding that a cause quotes",
@@ -68,7 +67,7 @@ REPETITIONS = {
 }
 """The functions that search a text only so that a name or a sentence is not shown twice."""
 
-_SENTENCE = re.compile(r"(?:^|_)(?:title|message|hint|sentence|problem|advice|reason|said|note|warning|detail|stderr)$")
+_SENTENCE = re.compile(r"(?:^|_)(?:message|hint|sentence|problem|advice|reason|said|note|warning|detail|stderr)$")
 _ERROR = re.compile(r"(?:^|_)(?:error|failure|fault|refusal)$")
 _TWO_WORDS = "[a-z]{2} [a-z]{2}"
 _STRING_TESTS = {"startswith", "endswith", "removeprefix", "removesuffix", "find", "index"}
@@ -113,7 +112,7 @@ def decides_by_text(node: ast.Compare | ast.Call) -> bool:
     if method in _PATTERN_TESTS:
         return any(map(is_sentence, node.args))
     if method in _STRING_TESTS or (method in _CUTS and has_text(argument, "[a-z]{2}")):
-        return is_sentence(subject) or has_text(argument, _TWO_WORDS)
+        return is_sentence(subject) or has_text(argument, _TWO_WORDS) or name_of(argument).endswith("_TITLE")
     return False
 
 

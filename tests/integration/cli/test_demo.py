@@ -110,7 +110,7 @@ def test_the_past_has_its_incidents_and_leaves_no_alarm():
 
 
 def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
-    monkeypatch.setattr("logctl.admin.lag.verdict.PATIENCE_S", 4.0)
+    monkeypatch.setattr("logctl.admin.groups.commit_pattern.PATIENCE_S", 4.0)
     with demo_cluster(past_s=0) as cluster, open_session(ClusterTarget(cluster.addresses), 30) as session:
         watch = find_read("cluster health").poller({})
         cluster.stage("group")

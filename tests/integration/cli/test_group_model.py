@@ -121,7 +121,7 @@ def test_a_filter_by_age_names_an_unknown_age(logctl, bootstrap, topic):
 
 
 def test_a_terminal_gets_a_verdict_without_options(logctl, bootstrap, session, topic, monkeypatch):
-    monkeypatch.setattr("logctl.admin.lag.verdict.MAX_PATIENCE_S", 0.2)
+    monkeypatch.setattr("logctl.admin.groups.commit_pattern.MAX_PATIENCE_S", 0.2)
     logctl("record", "produce", topic, stdin=lines(range(5)))
     commit(logctl, topic, topic, 1)
     with member(bootstrap, topic, topic):
@@ -130,7 +130,7 @@ def test_a_terminal_gets_a_verdict_without_options(logctl, bootstrap, session, t
 
 
 def test_a_filter_lists_a_consumer_that_hangs_before_its_first_commit(logctl, bootstrap, topic, monkeypatch):
-    monkeypatch.setattr("logctl.admin.lag.verdict.MAX_PATIENCE_S", 0.2)
+    monkeypatch.setattr("logctl.admin.groups.commit_pattern.MAX_PATIENCE_S", 0.2)
     resolve_the_last_moments(monkeypatch)
     with member(bootstrap, topic, topic):
         logctl("record", "produce", topic, stdin=lines(range(5)))
@@ -153,7 +153,7 @@ def test_one_sample_tells_a_quiet_partition_without_a_commit_from_a_neglected_on
     logctl, bootstrap, topic, monkeypatch
 ):
     resolve_the_last_moments(monkeypatch)
-    monkeypatch.setattr("logctl.admin.lag.verdict.MAX_PATIENCE_S", 0.001)
+    monkeypatch.setattr("logctl.admin.groups.commit_pattern.MAX_PATIENCE_S", 0.001)
     write_old_records(bootstrap, topic, "a", DAY_MS)
     with member(bootstrap, topic, topic):
         assert lag(logctl, topic)[0]["progress"] == "never-committed"

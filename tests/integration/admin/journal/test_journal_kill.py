@@ -26,7 +26,7 @@ from logctl.client.routing import Cluster
 
 ENTRIES = 9
 BEFORE = {"old-1": {"retention.ms": "1000"}, "old-2": {}}
-AFTER = {"old-1": {"retention.ms": "5000"}, "old-2": {"retention.ms": "5000"}, "new": {}}
+AFTER = {"old-1": {"retention.ms": "-1"}, "old-2": {"retention.ms": "-1"}, "new": {}}
 
 
 class World(NamedTuple):
@@ -60,11 +60,11 @@ def three_steps(create: dict[str, Any]) -> dict[str, Any]:
     """The plan that creates `new`, with two steps more."""
     for name, old in (("old-1", "1000"), ("old-2", None)):
         about = {"kind": "topic", "name": name}
-        before, after = {"retention.ms": old}, {"retention.ms": "5000"}
+        before, after = {"retention.ms": old}, {"retention.ms": "-1"}
         create["changes"].append({**about, "before": {"configs": before}, "after": {"configs": after}})
         step = {
             "action": "config.change",
-            "sentence": f"keep {name} for 5 s",
+            "sentence": f"keep {name} forever",
             "risk": "safe",
             "arguments": {**about, "changes": after},
         }
@@ -152,7 +152,7 @@ def test_an_undo_that_is_killed_is_itself_finished(world: World, logctl: Any) ->
 def test_another_change_is_not_overwritten_and_both_states_are_reported(world: World, logctl: Any) -> None:
     plan_id = killed(world, logctl, Kill(6, "after"))
     assert logctl("config", "set", "--topic", "old-2", "retention.ms=7", "-y").code == 0
-    for verb, earlier in (("resume", "(not there)"), ("undo", "5000")):
+    for verb, earlier in (("resume", "(not there)"), ("undo", "-1")):
         stale = logctl("audit", verb, plan_id, "-y")
         assert stale.code == 9
         assert "topic old-2" in stale.err
