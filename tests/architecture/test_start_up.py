@@ -24,10 +24,10 @@ HEAVY = {
     "textual", "paramiko", "asyncio", "yaml", "tabulate", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
     "pydantic", "rich", "click", "typer", "jsonschema", "logging", "concurrent.futures", "multiprocessing",
     "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.client.admin.configs",
-    "logctl.wire", "inspect",
+    "logctl.client.admin.cluster", "logctl.wire", "inspect",
 }  # fmt: skip
 TALKS = {"typer", "logctl.client", "logctl.wire"}
-CHANGES = TALKS | {"hashlib", "logctl.client.admin.configs"}
+CHANGES = TALKS | {"hashlib", "logctl.client.admin.cluster", "logctl.client.admin.configs"}
 
 
 class Kind(NamedTuple):

@@ -25,9 +25,8 @@ from logctl.admin.changes.snapshot import (
     observe_topics,
     topic_from,
 )
-from logctl.client.admin.cluster import unmanaged_team_topics
 from logctl.client.deadline import Deadline
-from logctl.client.names import legal, no_match, unknown_topics
+from logctl.client.names import TEAM_TOPICS, legal, no_match, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import (
@@ -146,8 +145,11 @@ def list_topics(cluster: Cluster, selection: TopicSelection, deadline: Deadline)
 
 def _shown(cluster: Cluster, selection: TopicSelection, topics: list[Topic], deadline: Deadline) -> list[Topic]:
     """Return the topics without the team's topics that a listing omits."""
-    if selection.team_topics or selection.topic_id or (selection.regex or "").startswith("_"):
+    are_asked_for = selection.team_topics or selection.topic_id or (selection.regex or "").startswith("_")
+    if are_asked_for or not any(topic.name in TEAM_TOPICS for topic in topics):
         return topics
+    from logctl.client.admin.cluster import unmanaged_team_topics
+
     omitted = unmanaged_team_topics(cluster, {topic.name for topic in topics}, selection.names, deadline)
     return [topic for topic in topics if topic.name not in omitted]
 
