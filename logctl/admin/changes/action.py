@@ -17,7 +17,7 @@ _Result_co = TypeVar("_Result_co", bound=Outcomes | RunningAction, covariant=Tru
 
 @dataclass(eq=False)
 class ActionFacts:
-    """What generic code needs to know about an action. As a decorator, it makes a function that action."""
+    """The properties of an action that generic code reads. As a decorator, it makes a function that action."""
 
     name: str
     """'KIND.VERB'. Plans and journals store the name, so it never changes once it is released."""

@@ -34,7 +34,7 @@ class Verdict(NamedTuple):
 
     code: int
     overridden_code: int | None = None
-    """The exit code with --override-rules, which tells a rule from a gate. The fields below are from that run."""
+    """The exit code with --override-rules, which lifts a rule but no gate. The fields below are from that run."""
     risk: str | None = None
     kinds: set | None = None
     warnings: set | None = None

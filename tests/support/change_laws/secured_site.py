@@ -1,6 +1,6 @@
 """Three nodes with logins, ACLs, a shared journal and published rules. librdkafka prepares the cases.
 
-Clients use no TLS, so that a proxy can tell their requests apart.
+Clients use no TLS, so that a proxy can distinguish their requests.
 """
 
 import re

@@ -199,9 +199,9 @@ class InMemoryQuorum:
             case "FetchSnapshot":
                 self._reply(request, responder.fetch_snapshot(body))
             case "Fetch":
-                told = responder.fetch(request, self.now_ms)
-                if told is not None:
-                    self._reply(request, told)
+                response = responder.fetch(request, self.now_ms)
+                if response is not None:
+                    self._reply(request, response)
 
     def _reply(self, request: Request[Any], response: Message) -> None:
         asked = self.parked.pop(request)

@@ -136,7 +136,7 @@ class MetadataCommits:
         self.working = metadata.image
 
     def understands(self, records: list[Any], controls: list[ControlRecord]) -> bool:
-        """Return whether this version knows all these records, and stop the node if it does not.
+        """Return whether this version supports all these records, and stop the node if it does not.
 
         An image without some records would look like deleted topics.
         """

@@ -19,7 +19,7 @@ class Outline(NamedTuple):
         return offset == self.end_offset and (not offset or last_epoch == self.last_epoch)
 
     def has_less_for(self, offset: int, last_epoch: int, leader_epoch: int) -> bool:
-        """Return whether the follower knows an epoch before `leader_epoch` in which nothing was written here.
+        """Return whether the follower has an epoch before `leader_epoch` in which nothing was written here.
 
         The logs then diverge at the end of both.
         """
