@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from logctl.admin.expressions.functions import FUNCTIONS
 from logctl.admin.expressions.parameters import TYPES
 from logctl.admin.listings.wording import first_paragraph
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED, fields_of
@@ -39,6 +40,10 @@ def loops() -> str:
 def facts() -> str:
     rows = [(f"`{name}`", _names(fields_of(name)), "no" if name in UNRESERVED else "yes") for name in sorted(FACTS)]
     return _table(("Fact", "Fields", "Reserved name"), rows)
+
+
+def functions() -> str:
+    return _table(("Call", "Result"), [(f"`{function.example}`", function.result) for function in FUNCTIONS.values()])
 
 
 def ready_made() -> str:

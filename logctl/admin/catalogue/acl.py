@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
-from logctl.admin.acls.listing import EXPLAINED, LISTED, acl_item, explained_item
-from logctl.admin.catalogue.read_registry import arguments_of, read
+from logctl.admin.acls.listing import EXPLAINED, LISTED, ListedAcl, acl_item, explained_item
+from logctl.admin.catalogue.read_registry import RowsFact, arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -57,7 +57,12 @@ _RESOURCES: Final = ("topic", "group", "cluster", "transactional_id", "delegatio
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="--topic orders --pattern match", shares=arguments_of("acl", "revoke", *_ACCESS, *_RESOURCES))
+@read(
+    LISTED,
+    example="--topic orders --pattern match",
+    shares=arguments_of("acl", "revoke", *_ACCESS, *_RESOURCES),
+    fact=RowsFact("acls", ListedAcl),
+)
 def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", **wanted: Any) -> View:
     """List the ACLs that match every option given.
 

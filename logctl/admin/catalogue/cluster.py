@@ -292,7 +292,7 @@ def _clients_caveat(entries: list[ListedClient]) -> str:
     CLIENTS,
     example="--topic orders",
     watch=Repeat(),
-    fact=RowsFact("clients", ListedClient, reserved=False, caveat=_clients_caveat),
+    fact=RowsFact("clients", ListedClient, caveat=_clients_caveat),
 )
 def clients(
     session: Session,
@@ -367,7 +367,7 @@ def quorum(
     return QUORUM.view([quorum_item(quorum, cluster_id or "")], cluster_id=cluster_id)
 
 
-@read(FEATURES)
+@read(FEATURES, fact=RowsFact("features", FeatureItem))
 def features(session: Session) -> View:
     """Show the finalized level of each feature, and the levels that the brokers support.
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
-from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.read_registry import BY_TOPIC, Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.compaction.listing import LISTED, compaction_row, is_settled
+from logctl.admin.compaction.listing import LISTED, ListedCompaction, compaction_row, is_settled
 from logctl.admin.listings.listing import View
 from logctl.common.errors import UsageError
 
@@ -28,7 +28,12 @@ Replicas = Annotated[bool, Argument("Also list follower replicas, which are comp
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="prices --watch 2", watch=Repeat())
+@read(
+    LISTED,
+    example="prices --watch 2",
+    watch=Repeat(),
+    fact=RowsFact("compactions", ListedCompaction, narrowing=BY_TOPIC),
+)
 def status(session: Session, topics: CompactedTopics = (), *, replicas: Replicas = False) -> View:
     """Show each partition's dirty ratio, what delays its compaction, and log cleaner failures.
 

@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import TYPE_CHECKING, Annotated
 
+from logctl.admin.catalogue.group_facts import (
+    GROUPS_FACT,
+    LAGS_FACT,
+    MEMBERS_FACT,
+    OFFSETS_FACT,
+)
 from logctl.admin.catalogue.history_arguments import Since, Step, Until
-from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, read
+from logctl.admin.catalogue.read_registry import Poll, Repeat, read
 from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy, ToDatetime, ToLatest, ToOffset
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -15,15 +21,14 @@ from logctl.admin.groups.listing import (
     DESCRIBED,
     LISTED,
     MEMBERS,
-    ListedGroup,
     described,
     group_row,
     member_item,
     with_tasks,
 )
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
-from logctl.admin.lag.alerts import FailOn, alerts, lag_with_blocked
-from logctl.admin.lag.listing import LAG, LaggingGroup
+from logctl.admin.lag.alerts import FailOn, alerts
+from logctl.admin.lag.listing import LAG
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.timeline.listing import GROUP_HISTORY
@@ -120,17 +125,7 @@ ReadTopics = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-class GroupFacts(TypedDict):
-    name: str
-    type: Annotated[str, "type of the group: classic, consumer, share or streams"]
-    state: Annotated[str, "state of the group: Empty, Stable, ..."]
-
-
-def _group_facts(row: ListedGroup) -> GroupFacts:
-    return {"name": row["name"], "type": row["type"] or "", "state": row["state"] or ""}
-
-
-@read(LISTED, example="--state empty -o name", fact=RowsFact("groups", GroupFacts, _group_facts))
+@read(LISTED, example="--state empty -o name", fact=GROUPS_FACT)
 def list_(
     session: Session, groups: Patterns = (), *, state: States = None, kind: Kinds = None, idle: Idle = None
 ) -> View:
@@ -192,7 +187,7 @@ def describe(
     return DESCRIBED.view(items, found.failures, cluster_id=found.cluster_id)
 
 
-@read(MEMBERS, example="billing -o wide", watch=Repeat())
+@read(MEMBERS, example="billing -o wide", watch=Repeat(), fact=MEMBERS_FACT)
 def members(
     session: Session,
     groups: Patterns = (),
@@ -244,50 +239,11 @@ def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tupl
     return words
 
 
-class GroupLagFacts(TypedDict):
-    group: str
-    records: Annotated[int | None, "total lag of the group; null if unknown, or if new records await a first commit"]
-    records_at_least: Annotated[int, "the sum of the known lags"]
-    time_ms: Annotated[int | None, "age of the oldest unread record; null if it is unknown, or `records` is null"]
-    unknown: Annotated[int, "number of partitions whose lag is unknown and left out of the total lag"]
-    members: int
-    topics: Annotated[list[str], "the topics in which the group has an offset or an assignment"]
-    verdict: Annotated[str | None, "as in `group lag`, from a single sample; null: unknown"]
-    progress: Annotated[str | None, "as in `group lag`, such as never-committed or between-runs"]
-
-
-def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
-    is_unknown = row["awaits_first_commit"] or any(partition["end"] is None for partition in row["partitions"])
-    records, time_ms = lag_with_blocked(row)
-    return {
-        "group": row["name"],
-        "records": None if is_unknown else records,
-        "records_at_least": records or 0,
-        "time_ms": None if is_unknown else time_ms,
-        "unknown": row["unknown_count"],
-        "members": row["member_count"],
-        "topics": sorted({partition["topic"] for partition in row["partitions"]}),
-        "verdict": row["diagnosis"],
-        "progress": row["progress"],
-    }
-
-
-def _unknown_sums(lags: list[GroupLagFacts]) -> str:
-    from logctl.admin.listings.wording import join_names
-
-    if not (groups := [lag["group"] for lag in lags if lag["records"] is None and lag["unknown"]]):
-        return ""
-    return (
-        f"in `lags`, `records` is null for groups with a partition whose lag is unknown: {join_names(groups)}; "
-        "`logctl group lag` gives the reason, and `records_at_least` sums the other partitions"
-    )
-
-
 @read(
     LAG,
     example="billing --for 30s\n--topic orders --summary\n--summary --lag '>1000' --time-lag '>5m' --fail-on stopped",
     watch=Repeat(),
-    fact=RowsFact("lags", GroupLagFacts, _lag_facts, reserved=False, caveat=_unknown_sums),
+    fact=[LAGS_FACT, OFFSETS_FACT],
 )
 def lag(
     session: Session,

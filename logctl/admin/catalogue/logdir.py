@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.move_arguments import Allow, Places
-from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, log_dir_row, place
+from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, HeldReplica, ListedLogDir, held, log_dir_row, place
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ BrokerList = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, watch=Repeat())
+@read(LISTED, watch=Repeat(), fact=RowsFact("log_dirs", ListedLogDir))
 def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = None) -> View:
     """List each broker's log directories, with the size of their replicas and the usage of their volumes.
 
@@ -42,7 +42,7 @@ def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = N
     return LISTED.view([log_dir_row(one) for one in found.found], found.failures, cluster_id=found.cluster_id)
 
 
-@read(DESCRIBED, example="--topic orders --sort -size", watch=Repeat())
+@read(DESCRIBED, example="--topic orders --sort -size", watch=Repeat(), fact=RowsFact("replicas", HeldReplica))
 def describe(
     session: Session,
     *,

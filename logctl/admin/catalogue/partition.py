@@ -74,7 +74,7 @@ def _isr_facts(row: ListedPartition) -> IsrFacts:
     watch=Repeat(),
     fact=[
         SnapshotFact("partitions", PartitionFacts, ("topics",), _partition_facts),
-        RowsFact("isrs", IsrFacts, _isr_facts, reserved=False),
+        RowsFact("isrs", IsrFacts, _isr_facts),
     ],
 )
 def list_(
@@ -127,7 +127,13 @@ def list_(
     return LISTED.view(items, found.failures, cluster_id=found.cluster_id)
 
 
-@read(move_listing.LISTED, example="--watch 5s", watch=Repeat(), replaced_by="reassign status")
+@read(
+    move_listing.LISTED,
+    example="--watch 5s",
+    watch=Repeat(),
+    replaced_by="reassign status",
+    fact=RowsFact("moves", move_listing.ListedMove),
+)
 def moves(session: Session) -> Poll:
     """List the partitions that are being reassigned, with the bytes copied; --watch adds rate and time left."""
     from logctl.admin.moves.monitor import MoveMonitor

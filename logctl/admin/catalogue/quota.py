@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.catalogue.read_registry import arguments_of, read
+from logctl.admin.catalogue.read_registry import RowsFact, arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -15,6 +15,7 @@ from logctl.admin.quotas.listing import (
     EXPLAINED,
     LISTED,
     DescribedQuota,
+    ListedQuota,
     described_limit,
     entity_parts,
     explained_limit,
@@ -39,7 +40,26 @@ _ENTITY: Final = ("user", "client", "ip", "user_defaults", "client_defaults", "i
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="--user alice", shares=arguments_of("quota", "set", *_ENTITY))
+class QuotaFacts(TypedDict):
+    name: str
+    user: Annotated[str | None, "null if the quota has no such part; '<default>' for the default entity"]
+    client: str | None
+    ip: str | None
+    limits: dict[str, float]
+
+
+def _quota_facts(row: ListedQuota) -> QuotaFacts:
+    parts = {part["type"]: "<default>" if part["name"] is None else part["name"] for part in row["entity"]}
+    user, client, ip = map(parts.get, ("user", "client-id", "ip"))
+    return {"name": row["name"], "user": user, "client": client, "ip": ip, "limits": row["limits"]}
+
+
+@read(
+    LISTED,
+    example="--user alice",
+    shares=arguments_of("quota", "set", *_ENTITY),
+    fact=RowsFact("quotas", QuotaFacts, _quota_facts),
+)
 def list_(session: Session, **entity: Any) -> View:
     """List quotas, optionally filtered by user, client id or IP address. Most limits apply per broker.
 

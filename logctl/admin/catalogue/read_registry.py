@@ -20,7 +20,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.registry import CatalogueEntry, entries_of, find, nouns
@@ -34,17 +34,31 @@ Poll = Callable[["Session"], View]
 """Reads one round."""
 
 
+class Narrowing(NamedTuple):
+    """Lets a playbook read only the rows that an expression selects by `field`. The field holds a name from the fact
+    `names`, and the read takes such names in its `argument`."""
+
+    field: str
+    names: str
+    argument: str
+
+
+BY_GROUP: Final = Narrowing("group", "groups", "groups")
+BY_TOPIC: Final = Narrowing("topic", "topics", "topics")
+
+
 class RowsFact(NamedTuple):
-    """A playbook variable that holds the rows of a read with `arguments`. `fields`: the TypedDict of an entry, which
-    `of_row` makes of a row. A playbook's own variable takes precedence over a fact that is not `reserved`.
-    `caveat` gives a warning about the entries, or an empty text."""
+    """A playbook variable that holds the rows of a read with `arguments`. `fields`: the TypedDict of an entry;
+    `of_row` makes an entry of a row, or a list of entries. A playbook's own variable takes precedence over a fact that
+    is not `reserved`. `caveat` gives a warning about the entries, or an empty text."""
 
     name: str
     fields: type
-    of_row: Callable[[Any], Mapping[str, Any]] = dict
-    reserved: bool = True
+    of_row: Callable[[Any], Mapping[str, Any] | Sequence[Mapping[str, Any]]] = dict
+    reserved: bool = False
     arguments: Mapping[str, Any] = MappingProxyType({})
     caveat: Callable[[list[Any]], str] = lambda entries: ""
+    narrowing: Narrowing | None = None
 
 
 class SnapshotFact(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.read_registry import BY_TOPIC, Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
@@ -48,7 +48,12 @@ OFFSETS = Listing(
 )
 
 
-@read(OFFSETS, example="orders --time 2026-01-31T12:00:00Z", watch=Repeat())
+@read(
+    OFFSETS,
+    example="orders --time 2026-01-31T12:00:00Z",
+    watch=Repeat(),
+    fact=RowsFact("log_offsets", PartitionOffsets, narrowing=BY_TOPIC),
+)
 def offsets(
     session: Session,
     topics: TopicPatterns = (),

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
-from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy, ToDatetime, ToLatest, ToOffset
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.streams.listing import DESCRIBED, LISTED
+from logctl.admin.streams.listing import DESCRIBED, LISTED, ListedApplication
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ InternalTopics = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="-o wide", watch=Repeat())
+@read(LISTED, example="-o wide", watch=Repeat(), fact=RowsFact("streams", ListedApplication))
 def list_(session: Session, applications: Patterns = ()) -> View:
     """List running and stopped Kafka Streams applications, with their input lag and the size of their internal topics.
 

@@ -48,7 +48,7 @@ _StoreSettings = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(TIERS, example="\norders --partitions", watch=Repeat(), fact=RowsFact("tiers", ListedTier, reserved=False))
+@read(TIERS, example="\norders --partitions", watch=Repeat(), fact=RowsFact("tiers", ListedTier))
 def status(
     session: Session,
     topics: TieredTopics = (),

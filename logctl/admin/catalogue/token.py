@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
-from logctl.admin.catalogue.read_registry import read
+from logctl.admin.catalogue.read_registry import RowsFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.users.token_listing import LISTED, token_item
+from logctl.admin.users.token_listing import LISTED, ListedToken, token_item
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ _LONGEST_MS: Final = 2**62
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="--owner User:ann")
+@read(LISTED, example="--owner User:ann", fact=RowsFact("tokens", ListedToken))
 def list_(
     session: Session,
     *,

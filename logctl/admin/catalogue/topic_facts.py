@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from logctl.admin.catalogue.read_registry import RowsFact, SnapshotFact
+from logctl.admin.catalogue.read_registry import BY_TOPIC, RowsFact, SnapshotFact
 from logctl.admin.topics.listing import (
     ListedTopic,
 )
@@ -72,4 +72,6 @@ def _usage_facts(row: ListedTopic) -> TopicUsageFacts:
     return {"name": row["name"], "internal": row["internal"], **row["usage"]}
 
 
-USAGE_FACT = RowsFact("topic_usage", TopicUsageFacts, _usage_facts, reserved=False, arguments={"usage": True})
+USAGE_FACT = RowsFact(
+    "topic_usage", TopicUsageFacts, _usage_facts, arguments={"usage": True}, narrowing=BY_TOPIC._replace(field="name")
+)

@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
-from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -43,7 +43,12 @@ Replica = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="--state Ongoing --duration-longer-than 15m", watch=Repeat())
+@read(
+    LISTED,
+    example="--state Ongoing --duration-longer-than 15m",
+    watch=Repeat(),
+    fact=RowsFact("transactions", ListedTransaction),
+)
 def list_(
     session: Session,
     *,

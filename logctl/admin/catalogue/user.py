@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from logctl.admin.catalogue.read_registry import read
+from logctl.admin.catalogue.read_registry import RowsFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.users.listing import LISTED, user_item
+from logctl.admin.users.listing import LISTED, ListedUser, user_item
 from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
@@ -33,7 +33,16 @@ Iterations = Annotated[int | None, Argument("SCRAM iteration count, from 4096 to
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="'app-*'")
+class UserFacts(TypedDict):
+    name: str
+    mechanisms: list[str]
+
+
+def _user_facts(row: ListedUser) -> UserFacts:
+    return {"name": row["name"], "mechanisms": [credential["mechanism"] for credential in row["credentials"]]}
+
+
+@read(LISTED, example="'app-*'", fact=RowsFact("users", UserFacts, _user_facts))
 def list_(
     session: Session,
     names: Annotated[

@@ -19,7 +19,7 @@ _EQUALITIES: Final = ("==", "!=", "in")
 _BY_PRECEDENCE: Final = (("?", ":"), ("||", "&&"), (*_EQUALITIES, "<", "<=", ">", ">="), ("+", "-", "*", "/", "%"))
 _RESULTS: Final = {
     "string": TEXT,
-    **dict.fromkeys(("int", "uint", "double", "size", "to_ms"), NUMBER),
+    **dict.fromkeys(("int", "uint", "double", "size", "to_ms", "to_bytes", "sum"), NUMBER),
     **dict.fromkeys(("has", "all", "exists", "exists_one", "contains", "startsWith", "endsWith", "matches"), BOOLEAN),
 }
 _LITERAL: Final = r"(-?\d+(?:\.\d+)?|true|false)"

@@ -8,6 +8,7 @@ one. Text may hold expressions as `${...}`; a text that is one expression and no
 from __future__ import annotations
 
 import json
+import logging
 import re
 import sys
 import threading
@@ -18,8 +19,8 @@ from importlib.util import module_from_spec
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.expressions.comparisons import check_comparisons
+from logctl.admin.expressions.functions import CALLABLES, check_calls, constant_calls
 from logctl.admin.expressions.shapes import Shape
-from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.extras import install_command
 
@@ -51,7 +52,7 @@ class Expression(NamedTuple):
         """What it is with these variables. Raises OperationFailed."""
         variables = {name: facts[name] for name in self.names if name in facts}
         try:
-            return _program(self.text).execute({"to_ms": _to_ms, **variables})
+            return _program(self.text).execute(_cel().Context(variables, CALLABLES))
         except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
             nulls = _null_fields(variables, {*re.findall(r"\w+", self.text)})
             if not isinstance(error, ArithmeticError | LookupError) and (null := next(nulls, None)):
@@ -92,11 +93,6 @@ def _null_fields(value: Any, names: set[str], entry_name: str = "") -> Iterator[
             yield from _null_fields(entry, names, str(next(labels, entry_name)))
 
 
-def _to_ms(duration: str) -> int:
-    """CEL's own duration() has no unit for days."""
-    return round(parse_duration_s(duration) * 1000)
-
-
 def expression(text: str, where: str = "") -> Expression:
     """Raises UsageError for a text that is no expression."""
     if len(text) > LONGEST:
@@ -130,6 +126,7 @@ def _cel() -> Any:
         module = module_from_spec(found)
         found.loader.exec_module(module)
         sys.modules["cel.cel"] = module
+        logging.getLogger("cel").setLevel(logging.CRITICAL)  # it logs each error of a function, which it also raises
     return sys.modules["cel.cel"]
 
 
@@ -140,6 +137,7 @@ def _syntax(said: str) -> str:
 
 def _reason(error: Exception) -> str:
     said = str(error).splitlines()[0].partition(". ")[0]
+    said = re.sub(r".*Python function call failed: \w+: ", "", said)
     return f"the expression reads a field or key {said} that does not exist" if isinstance(error, KeyError) else said
 
 
@@ -229,6 +227,17 @@ def expressions_in(value: Any) -> Iterator[Expression]:
 def names_in(value: Any) -> frozenset[str]:
     """The variables that a value of a step reads."""
     return frozenset(name for part in expressions_in(value) for name in part.names)
+
+
+def lint_expression(text: str, shapes: Mapping[str, Shape]) -> None:
+    """Raise UsageError for a call or a comparison that fails whatever the variables' values are."""
+    check_calls(text)
+    for call in constant_calls(text):
+        try:
+            _program(call).execute(CALLABLES)
+        except (RuntimeError, ValueError) as error:
+            raise UsageError(f"`{call}` cannot be evaluated: {_reason(error)}") from None
+    check_comparisons(text, shapes)
 
 
 def check_types(value: Any, shapes: Mapping[str, Shape]) -> None:

@@ -6,8 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any, Final
 
-from logctl.admin.expressions.comparisons import check_comparisons
-from logctl.admin.expressions.expressions import Expression, expression
+from logctl.admin.expressions.expressions import Expression, expression, lint_expression
 from logctl.admin.expressions.fields import PlaybookField
 from logctl.admin.expressions.parameters import ITEM_TYPES, SECRET, TYPES, PlaybookParameter, converted, parameter_shape
 from logctl.admin.expressions.shapes import Shape
@@ -70,7 +69,7 @@ def _check(field: PlaybookField, shapes: Mapping[str, Shape], *, checks_types: b
     refuse_undefined(check, field, shapes)
     if checks_types:
         with field.locating_errors():
-            check_comparisons(check.text, {name: shapes[name] for name in check.names})
+            lint_expression(check.text, {name: shapes[name] for name in check.names})
     return check
 
 

@@ -1,12 +1,14 @@
 """What the expressions of a playbook can see of the cluster, fetched when an expression reads it.
 
-Each fact is defined with its read in `admin/catalogue`. `cluster` and `quorum` are tables, the other facts are lists of
-tables. In a loop the current entry has a name of its own: `broker`, `topic`, `partition` or `machine`.
+Each fact is defined with its read in `admin/catalogue`. `cluster` and `quorum` are tables, `now_ms` is a number, and
+the other facts are lists of tables.
+In a loop the current entry has a name of its own: `broker`, `topic`, `partition` or `machine`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
@@ -25,7 +27,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.playbooks.projection import Projection
 
-LAGS: Final = "lags"
+NOW: Final = "now_ms"
 _DEFINED: Final = {fact.name: (read, fact) for read in reads() for fact in read.facts}
 
 
@@ -38,13 +40,14 @@ class ConfiguredTopicFacts(TopicFacts):
 FACTS: Final[Mapping[str, type]] = {
     **{name: fact.fields for name, (_, fact) in _DEFINED.items()},
     "topics": ConfiguredTopicFacts,
+    NOW: int,
 }
 """Name of a variable -> its fields, or those of each of its entries."""
 UNRESERVED: Final = frozenset(
     name
     for name, (_, fact) in _DEFINED.items()
     if isinstance(fact, ItemFact) or (isinstance(fact, RowsFact) and not fact.reserved)
-)
+) | {NOW}
 """The facts whose names a playbook may use for its own variables."""
 
 CONTROLLER_LAST: Final = "active controller last"
@@ -103,36 +106,46 @@ def machines_of(hosts: Mapping[str, RemoteHost], order: str, session: Session) -
     return found
 
 
-def observed(session: Session, names: Iterable[str], projection: Projection | None = None) -> dict[str, Any]:
-    """The facts of these names, with the changes of the projection in them. Other names are left out. Raises when no
-    broker can be reached."""
-    wanted = [_DEFINED[name] for name in dict.fromkeys(names) if name in _DEFINED]
+def observed(
+    session: Session,
+    names: Collection[str],
+    projection: Projection | None = None,
+    value: Any = None,
+    scopes: Sequence[Mapping[str, Any]] = (),
+) -> dict[str, Any]:
+    """Return the facts of these names, with the changes of the projection in them. With the `value` of a step, and the
+    `scopes` of variables with which it will be evaluated, rows that cannot affect that value may be left out."""
+    wanted = [_DEFINED[name] for name in names if name in _DEFINED]
     found = _from_snapshot(session, [fact for _, fact in wanted if isinstance(fact, SnapshotFact)], projection)
-    found |= {fact.name: _from_item(session, read, fact) for read, fact in wanted if isinstance(fact, ItemFact)}
-    return found | {fact.name: _from_rows(session, read, fact) for read, fact in wanted if isinstance(fact, RowsFact)}
+    for read, fact in wanted:
+        if isinstance(fact, ItemFact):
+            found[fact.name] = _from_item(session, read, fact)
+        elif isinstance(fact, RowsFact):
+            found[fact.name] = _relevant_rows(session, read, fact, value, scopes)
+    return found | ({NOW: time.time_ns() // 1_000_000} if NOW in names else {})
 
 
-def observed_lags(session: Session, value: Any, scopes: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return the entries of `lags` that can affect a value of a step, with exact ages where those may be needed.
-    `scopes`: the variables with which the value will be evaluated."""
-    read, fact = _DEFINED[LAGS]
-    assert isinstance(fact, RowsFact)
-
-    def group_names() -> list[str]:
-        return [group["name"] for group in observed(session, ["groups"])["groups"]]
-
+def _relevant_rows(
+    session: Session, read: RegisteredRead, fact: RowsFact, value: Any, scopes: Sequence[Mapping[str, Any]]
+) -> list[Mapping[str, Any]]:
+    """Return the entries that can affect a value of a step; lags have exact ages where those may be needed."""
+    if fact.narrowing is None or value is None:
+        return _from_rows(session, read, fact)
+    field, source, argument = fact.narrowing
     expressions = list(expressions_in(value))
-    groups = relevant_keys(expressions, LAGS, "group", scopes, group_names)
-    if groups == []:
+    names = relevant_keys(
+        expressions, fact.name, field, scopes, lambda: [entry["name"] for entry in observed(session, [source])[source]]
+    )
+    if names == []:
         return []
-    arguments = {"groups": tuple(groups or ())}
+    fact = fact._replace(arguments={**fact.arguments, argument: tuple(names or ())})
     try:
-        if groups or any("time_ms" in part.text for part in expressions):
+        if read.name == "group lag" and (names or any("time_ms" in part.text for part in expressions)):
             with suppress(Unreachable, DeadlineExceeded):  # exact ages need the right to read the topics
-                exact = fact._replace(arguments={**arguments, "time": True})
+                exact = fact._replace(arguments={**fact.arguments, "time": True})
                 return _from_rows(session.until(session.deadline.at_most(session.deadline.left_s * 2 / 3)), read, exact)
-        return _from_rows(session, read, fact._replace(arguments=arguments))
-    except NotFound:  # the groups were deleted after they were listed
+        return _from_rows(session, read, fact)
+    except NotFound:  # deleted after they were listed
         return []
 
 
@@ -174,7 +187,9 @@ def _from_item(session: Session, read: RegisteredRead, fact: ItemFact) -> Any:
 def _from_rows(session: Session, read: RegisteredRead, fact: RowsFact) -> list[Mapping[str, Any]]:
     without_notes = session.front_end._replace(note=lambda message: None)  # notes advise options of the shell
     view = read.poller(fact.arguments)(session._replace(front_end=without_notes))
-    entries = [fact.of_row(row) for row in view.items]
+    entries = [
+        entry for made in map(fact.of_row, view.items) for entry in ([made] if isinstance(made, Mapping) else made)
+    ]
     if caveat := fact.caveat(entries):
         session.cluster.warn_operator(caveat)
     for failure in view.errors.values():

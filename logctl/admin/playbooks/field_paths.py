@@ -13,7 +13,7 @@ from types import GenericAlias, NoneType, UnionType
 from typing import Any, Final, NamedTuple, Union, get_args, get_origin, get_type_hints, is_typeddict
 
 from logctl.admin.expressions.tokens import MACROS, closing, tokens_of
-from logctl.admin.playbooks.facts import FACTS, MachineFacts
+from logctl.admin.playbooks.facts import FACTS, NOW, MachineFacts
 from logctl.admin.playbooks.model import MACHINE
 
 _LITERAL_INDEX: Final = re.compile(r"""\[[rR]?('{3}|"{3}|['"])([^'"\\]+)\1\]""")
@@ -21,7 +21,7 @@ _LITERAL_INDEX: Final = re.compile(r"""\[[rR]?('{3}|"{3}|['"])([^'"\\]+)\1\]""")
 Types = Mapping[str, Any]
 """Name of a variable or field -> its type hint; None where the type is unknown."""
 FACT_TYPES: Final[Types] = {
-    name: fields if name in ("cluster", "quorum") else GenericAlias(list, fields) for name, fields in FACTS.items()
+    name: fields if name in ("cluster", "quorum", NOW) else GenericAlias(list, fields) for name, fields in FACTS.items()
 }
 
 

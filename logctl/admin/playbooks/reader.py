@@ -27,8 +27,14 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
 from logctl.admin.command_nesting import unnested
-from logctl.admin.expressions.comparisons import check_comparisons
-from logctl.admin.expressions.expressions import Expression, Template, expression, expressions_in, template
+from logctl.admin.expressions.expressions import (
+    Expression,
+    Template,
+    expression,
+    expressions_in,
+    lint_expression,
+    template,
+)
 from logctl.admin.expressions.fields import FaultList, PlaybookField, root
 from logctl.admin.expressions.parameters import SECRET, PlaybookParameter, parameter_shape
 from logctl.admin.expressions.reader import VARIABLE, read_parameter, refuse_undefined
@@ -426,7 +432,7 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
         field.refuse(f"variable `{owner}` has no field `{name}`", hint)
     if scope.types is not None:
         with field.locating_errors():
-            check_comparisons(found.text, {name: scope.shape(name) for name in found.names})
+            lint_expression(found.text, {name: scope.shape(name) for name in found.names})
 
 
 def _foreign_templates(field: PlaybookField) -> Iterator[str]:

@@ -16,7 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import Expression, check_types, expressions_in, filled, names_in, shown
 from logctl.admin.expressions.secret_values import SECRET_PLACES, evaluate, secrets_in
 from logctl.admin.expressions.shapes import Shape, shape_of_entries, shape_of_hint, shape_of_value
-from logctl.admin.playbooks.facts import FACTS, LAGS, ORDERS, machines_of, observed, observed_lags, with_configs
+from logctl.admin.playbooks.facts import FACTS, NOW, ORDERS, machines_of, observed, with_configs
 from logctl.admin.playbooks.field_paths import FACT_TYPES
 from logctl.admin.playbooks.model import ITEM, MACHINE, ROWS, ChangeStep, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
@@ -49,7 +49,9 @@ class PlaybookVariables:
         return inner
 
     def reads_cluster(self, value: Any) -> bool:
-        """Whether a value of a step depends on the state of the cluster."""
+        """Whether a value of a step depends on the state of the cluster, or on the time."""
+        if any(re.search(r"\bnow\s*\(", part.text) for part in expressions_in(value)):
+            return True
         return any(name in self._forecasts or (name in FACTS and name not in self.values) for name in names_in(value))
 
     def unknown_in(self, value: Any) -> list[str]:
@@ -110,7 +112,7 @@ class PlaybookVariables:
         if evaluate(partial(known_truth, condition), condition.names, values):
             return None
         facts = [name for name in condition.names if name not in self.values or (name == ROWS and step.query)]
-        return seen_text(condition, values, values.keys() & facts) if step.deadline_s else ""
+        return seen_text(condition, values, (values.keys() & facts) - {NOW}) if step.deadline_s else ""
 
     def with_rows(self, kind: CheckStep, session: Session) -> PlaybookVariables:
         """The variables of a check, with the present result of its query if it has one."""
@@ -168,10 +170,8 @@ class PlaybookVariables:
             )
         check_types(value, {name: self._shape(name) for name in names})
         facts = [name for name in names if name in FACTS and name not in self.values]
-        seen = observed(session, (name for name in facts if name != LAGS), self._projection)
-        if LAGS in facts:
-            public = {name: self.values[name] for name in self.values.keys() - self._secret_names(value)}
-            seen[LAGS] = observed_lags(session, value, [{**public, **item} for item in items])
+        public = {name: self.values[name] for name in self.values.keys() - self._secret_names(value)}
+        seen = observed(session, facts, self._projection, value, [{**public, **item} for item in items])
         if "topics" in seen and (needs_configs or _names_configs(value)):
             seen["topics"] = with_configs(session, seen["topics"], self._projection)
         return {**self.values, **seen}

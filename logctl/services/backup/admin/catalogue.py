@@ -40,7 +40,7 @@ _Exclude = Annotated[
 _NoSchemas = Annotated[bool, Argument("Leave out the schemas of the schema registry.")]
 
 
-@read(POINTS, example="--store /mnt/backup", fact=RowsFact("backup_points", ListedPoint, reserved=False))
+@read(POINTS, example="--store /mnt/backup", fact=RowsFact("backup_points", ListedPoint))
 def list_(session: Session, *, store: _Store = None, store_config: _StoreSettings = None, topics: _Topics = ()) -> View:
     """List the points in a store, oldest first. No cluster is needed."""
     from logctl.services.backup.admin.location import StoreOptions, open_backups

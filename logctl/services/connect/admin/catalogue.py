@@ -52,7 +52,7 @@ def _api(session: Session) -> ConnectApi:
     LISTED,
     example="'orders-*'\n--failed",
     watch=Repeat(),
-    fact=RowsFact("connectors", ConnectorFacts, connector_facts, reserved=False),
+    fact=RowsFact("connectors", ConnectorFacts, connector_facts),
 )
 def list_(
     session: Session,

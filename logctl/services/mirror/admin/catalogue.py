@@ -45,7 +45,7 @@ _Groups = Annotated[tuple[str, ...], Argument("Show only groups that match this 
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(MIRRORS, example="--to new", watch=Repeat(), fact=RowsFact("mirrors", ListedMirror, reserved=False))
+@read(MIRRORS, example="--to new", watch=Repeat(), fact=RowsFact("mirrors", ListedMirror))
 def list_(session: Session) -> View:
     """List the mirrors that copy to a cluster, with the figures that their instances last reported."""
     from logctl.services.mirror.admin.status import list_mirrors
@@ -57,7 +57,7 @@ def list_(session: Session) -> View:
     MIRROR_STATUS,
     example="--to new\nold --to new --partitions --topic orders",
     watch=Repeat(),
-    fact=RowsFact("mirrored_topics", ListedMirrorTopic, reserved=False),
+    fact=RowsFact("mirrored_topics", ListedMirrorTopic),
 )
 def status(
     session: Session,

@@ -49,7 +49,7 @@ _Globally = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(SUBJECTS, example="\n'orders-*' --deleted", fact=RowsFact("subjects", ListedSubject, reserved=False))
+@read(SUBJECTS, example="\n'orders-*' --deleted", fact=RowsFact("subjects", ListedSubject))
 def list_(
     session: Session,
     subjects: _Patterns = (),

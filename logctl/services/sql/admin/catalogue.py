@@ -31,7 +31,7 @@ _All = Annotated[bool, Argument("Select all queries.", option="--all")]
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(QUERIES, example="\n'totals*'", watch=Repeat(), fact=RowsFact("queries", ListedQuery, reserved=False))
+@read(QUERIES, example="\n'totals*'", watch=Repeat(), fact=RowsFact("queries", ListedQuery))
 def list_(session: Session, queries: _Patterns = ()) -> View:
     """List continuous queries with their state, lag and rate, and their late and unreadable records.
 

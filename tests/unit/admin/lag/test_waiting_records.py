@@ -3,7 +3,7 @@
 import pytest
 from support.clients.scrape import Scrape
 
-from logctl.admin.catalogue.group import _lag_facts
+from logctl.admin.catalogue.group_facts import _lag_facts
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.lag.listing import group_item
 from logctl.admin.lag.model import JudgedGroup
