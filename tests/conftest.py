@@ -52,6 +52,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "apache_alone: checks a test's expectations; runs with --engine apache or both")
     config.addinivalue_line("markers", "needs(feature, ...): only for clients that do not lack these")
     config.addinivalue_line("markers", "clusters(name, ...): the test runs on these clusters only")
+    config.addinivalue_line("markers", "judges(playbook, ...): checks the promises of these bundled playbooks")
     gc.set_threshold(50_000)
     # A shell starts background jobs with SIGINT ignored. The commands that tests stop with Ctrl-C would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
