@@ -448,8 +448,11 @@ def trim(
     """Delete the oldest records of topics: before an offset, before a time, or all records.
 
     The preview shows the number of records and their approximate size. Deletion cannot be undone, so it needs
-    confirmation or -y. A compacted topic gets the policy `delete`, without retention limits, for the time of the
-    deletion. Replaces kafka-delete-records.
+    confirmation or -y. In a compacted topic, keys whose newest record is deleted lose their only value.
+    Replaces kafka-delete-records.
+
+    Details:
+    A compacted topic gets the policy `delete`, without retention limits, for the time of the deletion.
     """
     from logctl.admin.partitions.partitions import parse_places
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts

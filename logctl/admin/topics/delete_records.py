@@ -19,8 +19,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
-from logctl.admin.changes.effect import on_each
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe_topics
 from logctl.admin.contexts.session import Session
@@ -30,6 +29,7 @@ from logctl.admin.partitions.partition_files import read_partition_file, whole_n
 from logctl.admin.partitions.partitions import named_partitions, parse_place, partitions_now, place_text
 from logctl.admin.topics.changes import planned_topic_id
 from logctl.admin.topics.tier_status import remote_parts
+from logctl.admin.topics.trim_effects import trim_effects
 from logctl.admin.topics.trim_policy import (
     CompactedTopic,
     OwnSettings,
@@ -310,12 +310,7 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-@action(
-    "log.trim",
-    on_each("topic", "cuts", Risk.DESTRUCTIVE, deletes=True),
-    apis=("ListOffsets", "DeleteRecords"),
-    words="delete records",
-)
+@action("log.trim", trim_effects, apis=("ListOffsets", "DeleteRecords"), words="delete records")
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
     """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions
@@ -34,13 +35,17 @@ def run(given: GivenOptions) -> int:
         cuts = read_cuts(text_of(path), path)
         print("Executing records delete operation")
         refused: dict[tuple[str, int], str] = {}
+        warnings: set[str] = set()
         for place, offset in cuts.items():
             try:
-                carry_out(session, TrimAsListed({place: offset}), "logctl topic trim")
+                plan = carry_out(session, TrimAsListed({place: offset}), "logctl topic trim").plan
+                warnings.update(plan.assessed_warnings)
             except OffsetBeyondEnd:
                 refused[place] = _BEYOND
             except LogctlError as error:
                 refused[place] = f"{java_class(error)}: {sentence(error)}"
+        for warning in sorted(warnings):
+            print(f"warning: {warning}", file=sys.stderr)
         done = [place for place in cuts if place not in refused]
         starts = spots_at(session.cluster, done, EARLIEST, False, session.deadline).found
         print("Records delete operation completed:")

@@ -287,3 +287,23 @@ def test_a_silent_coordinator_is_named_beside_the_readers_that_were_found(logctl
         entry = consequences(logctl, "topic", *words)[kind]
         assert entry["severity"] == "warning"
         assert "broker 7" in entry["message"]
+
+
+@pytest.mark.parametrize("policy", ["compact", "compact,delete", "delete"])
+def test_every_trim_of_a_compacted_topic_warns_of_lost_keys(logctl, bootstrap, name, tmp_path, policy):
+    make_topic(logctl, name, "--config", f"cleanup.policy={policy}")
+    logctl("record", "produce", name, "-K", ":", stdin="a:1\nb:1\nc:1\nd:1\n")
+    (cuts := tmp_path / "cuts.json").write_text(
+        f'{{"partitions": [{{"topic": "{name}", "partition": 0, "offset": 3}}]}}'
+    )
+    step = f"{{change: topic trim, with: {{topics: [{name}], before_offset: 2}}}}"
+    (playbook := tmp_path / "trim.yaml").write_text(f"name: trim\ndescription: Trim.\nsteps: [{step}]\n")
+    for words in (
+        ("topic", "trim", name, "--before-offset", "1", "--dry-run"),
+        ("topic", "trim", name, "--before-offset", "1", "-y"),
+        ("playbook", "run", str(playbook), "-y"),
+        ("apache", "kafka-delete-records", "--bootstrap-server", bootstrap, "--offset-json-file", str(cuts)),
+        ("topic", "trim", "--matching", name, "--to-latest", "-y"),
+    ):
+        done = logctl(*words)
+        assert (done.code, "lose their only value" in done.out + done.err) == (0, policy != "delete"), done
