@@ -136,6 +136,7 @@ class HealthFacts(TypedDict):
     sentence: str
     hint: str
     offered: Annotated[bool, "false if the finding only says that the cluster does not offer the check"]
+    has_cause: Annotated[bool, "whether the finding is a fault that `causes` reports under its root cause"]
 
 
 def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
@@ -144,11 +145,13 @@ def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
     from logctl.admin.health.findings import FindingSeverity
     from logctl.admin.health.monitor import HealthReport
 
-    findings = [
-        found._replace(severity=FindingSeverity.WARNING) if found.missing_right else found for found in judge(view)
-    ]
+    judged = list(judge(view))
+    findings = [found._replace(severity=FindingSeverity.WARNING) if found.missing_right else found for found in judged]
     entries = health_item(HealthReport(view, findings), [])["findings"]
-    return [{**entry, "offered": not finding.is_not_offered} for entry, finding in zip(entries, findings, strict=True)]
+    return [
+        {**entry, "offered": not finding.is_not_offered, "has_cause": finding.serious}
+        for entry, finding in zip(entries, judged, strict=True)
+    ]
 
 
 def _causes_of_brokers(item: Mapping[str, Any]) -> list[Cause]:

@@ -6,6 +6,7 @@ import posixpath
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
+from logctl.admin.catalogue.logdir_facts import LOG_DIRS_FACT
 from logctl.admin.catalogue.move_arguments import Allow, Places
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
@@ -13,7 +14,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, HeldReplica, ListedLogDir, held, log_dir_row, place
+from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, HeldReplica, held, log_dir_row, place
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ BrokerList = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, watch=Repeat(), fact=RowsFact("log_dirs", ListedLogDir))
+@read(LISTED, watch=Repeat(), fact=LOG_DIRS_FACT)
 def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = None) -> View:
     """List each broker's log directories, with the size of their replicas and the usage of their volumes.
 

@@ -83,7 +83,16 @@ class ItemFact(NamedTuple):
     may_be_partial: bool = False
 
 
-Fact = RowsFact | SnapshotFact | ItemFact
+class SessionFact(NamedTuple):
+    """A playbook variable with data that its read does not print; `of_session` sends the requests. A playbook's own
+    variable of that name takes precedence."""
+
+    name: str
+    fields: type
+    of_session: Callable[[Session], Any]
+
+
+Fact = RowsFact | SnapshotFact | ItemFact | SessionFact
 
 
 class Repeat(NamedTuple):

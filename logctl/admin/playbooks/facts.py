@@ -1,7 +1,7 @@
 """What the expressions of a playbook can see of the cluster, fetched when an expression reads it.
 
-Each fact is defined with its read in `admin/catalogue`. `cluster` and `quorum` are tables, `now_ms` is a number, and
-the other facts are lists of tables.
+Each fact is defined with its read in `admin/catalogue`. `access`, `cluster` and `quorum` are tables, `now_ms` is a
+number, and the other facts are lists of tables.
 In a loop the current entry has a name of its own: `broker`, `topic`, `partition` or `machine`.
 """
 
@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
-from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsFact, SnapshotFact, reads
+from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsFact, SessionFact, SnapshotFact, reads
 from logctl.admin.catalogue.topic_facts import TopicFacts
 from logctl.admin.expressions.expressions import expressions_in
 from logctl.admin.expressions.relevance import relevant_keys
@@ -46,7 +46,7 @@ FACTS: Final[Mapping[str, type]] = {
 UNRESERVED: Final = frozenset(
     name
     for name, (_, fact) in _DEFINED.items()
-    if isinstance(fact, ItemFact) or (isinstance(fact, RowsFact) and not fact.reserved)
+    if isinstance(fact, ItemFact | SessionFact) or (isinstance(fact, RowsFact) and not fact.reserved)
 ) | {NOW}
 """The facts whose names a playbook may use for its own variables."""
 
@@ -120,6 +120,8 @@ def observed(
     for read, fact in wanted:
         if isinstance(fact, ItemFact):
             found[fact.name] = _from_item(session, read, fact)
+        elif isinstance(fact, SessionFact):
+            found[fact.name] = fact.of_session(session)
         elif isinstance(fact, RowsFact):
             found[fact.name] = _relevant_rows(session, read, fact, value, scopes)
     return found | ({NOW: time.time_ns() // 1_000_000} if NOW in names else {})
