@@ -224,9 +224,9 @@ def ask_to_stop(node: LocalNode) -> None:
 
 
 def wait_for_end(node: LocalNode, timeout_s: float) -> None:
-    """Wait until the lock on its directory is free. Raises DeadlineExceeded."""
+    """Wait until the lock on the node's directory is free, and a JVM has ended too. Raises DeadlineExceeded."""
     deadline = time.monotonic() + timeout_s
-    while lock_holder(Path(node.log_dir)) == node.pid:
+    while lock_holder(Path(node.log_dir)) == node.pid or is_apache_process(node):
         if time.monotonic() > deadline:
             raise DeadlineExceeded(
                 f"node {node.node_id} (process {node.pid}) is still stopping after {timeout_s:g} s",

@@ -167,8 +167,6 @@ class LocalNodeService:
             if node.state != "stopping":
                 local_nodes.ask_to_stop(node)
             local_nodes.wait_for_end(node, deadline.left_s)
-        while local_nodes.is_apache_process(node) and not deadline.expired:
-            deadline.pause(0.05)  # the JVM releases the lock before it ends
 
     def start(self, deadline: Deadline) -> None:
         deadline.renew()
