@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, closing
 from typing import Any, Literal
 
+from logctl.admin.changes.drift import OnDrift
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import DONE
 from logctl.admin.playbooks import launch, planning
@@ -139,12 +140,19 @@ class Playbooks(Commands):
 
     @hints_in_tracebacks()
     def resume(
-        self, run_id: str, parameters: Settings | None = None, *, reload: bool = False, playbook: File | None = None
+        self,
+        run_id: str,
+        parameters: Settings | None = None,
+        *,
+        reload: bool = False,
+        playbook: File | None = None,
+        on_drift: Literal["keep", "refuse", "revert"] = "refuse",
     ) -> PlaybookPlan:
         """Plan the rest of an interrupted or failed run.
 
         `parameters` gives the run's secrets again. With `reload`, the run continues with the edited file. `playbook` is
-        your copy of the playbook, for a run of another machine.
+        your copy of the playbook, for a run of another machine. If a finished step no longer holds, `on_drift`
+        continues without the step, raises `StalePlan`, or repeats the step.
         """
         record = self._settled(run_id, "resumed")
         launch.refuse_begun_rollback(record)
@@ -153,7 +161,7 @@ class Playbooks(Commands):
         with self._session_of(record) as session:
             if not reload and is_edited(record):
                 session.front_end.warn(f"{record.path} was edited after the run began; reload=True uses the edit")
-            planned = launch.plan_run(session, opened, values, record)
+            planned = launch.plan_run(session, opened, values, record, OnDrift(on_drift))
             return PlaybookPlan(self._sessions, session, "resume", planned, values)
 
     @hints_in_tracebacks()

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from logctl.admin.changes.drift import OnDrift
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.admin.listings.text import neutral, neutral_text
@@ -58,6 +59,14 @@ Reload = Annotated[
 OwnCopy = Annotated[
     str | None,
     typer.Option("--playbook", metavar="PLAYBOOK", help="Your copy of the playbook, for a run of another machine."),
+]
+Drift = Annotated[
+    OnDrift,
+    typer.Option(
+        "--on-drift",
+        help="What to do if a finished step no longer holds: continue without the step (keep), stop (refuse), or "
+        "repeat the step (revert).",
+    ),
 ]
 New = Annotated[bool, typer.Option("--new", help="Start a new run, even if the shared journal has an interrupted run.")]
 RunId = Annotated[
@@ -163,6 +172,7 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
     Example:
       logctl playbook plan raise-replication-factor -p topic=orders
     """
+    from logctl.admin.playbooks.account import checklist_text
     from logctl.admin.playbooks.launch import plan_run
     from logctl.admin.runner import check_rules
     from logctl.cli.shell.playbook_run import show_consequences
@@ -175,7 +185,7 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
         playbook=playbook.name,
         cluster_id=planned.cluster_id,
         warnings=planned.whole().document_warnings(),
-    )
+    )._replace(picture=lambda width, *_: ([(line, "")] for line in checklist_text(planned.steps, width).splitlines()))
     try:
         check_rules(session, planned.whole())
     except Declined as refusal:
@@ -219,11 +229,12 @@ def resume(
     approve: Approve = False,
     reload: Reload = False,
     name: OwnCopy = None,
+    on_drift: Drift = OnDrift.REFUSE,
 ) -> int:
     """Continue an interrupted or failed playbook run at the step where it stopped.
 
     The run uses the playbook text and the cluster that it started with. If the file has been edited since, the
-    command offers to continue with the edited file.
+    command offers to continue with the edited file. If a finished step no longer holds, the command exits with 9.
 
     \b
     Example:
@@ -243,7 +254,7 @@ def resume(
     playbook = playbook_to_resume(record, name, reload=reload or (name is None and _takes_edit(record, call)))
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
-        return _carry_out(session, plan_run(session, playbook, values, record), values, call, approve)
+        return _carry_out(session, plan_run(session, playbook, values, record, on_drift), values, call, approve)
 
 
 @journal_command
@@ -303,7 +314,7 @@ def rehearse(
     """Try a playbook on temporary local nodes that copy the cluster's brokers, racks, topics and settings.
 
     No records are copied, and the real cluster is only read. Approval steps are approved automatically. --fault takes
-    the step names that `logctl playbook plan` shows.
+    the step names that `logctl playbook plan -o wide` shows.
 
     \b
     Example:

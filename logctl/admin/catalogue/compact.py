@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
-from logctl.admin.catalogue.read_registry import BY_TOPIC, Repeat, RowsFact, read
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -32,7 +32,7 @@ Replicas = Annotated[bool, Argument("Also list follower replicas, which are comp
     LISTED,
     example="prices --watch 2",
     watch=Repeat(),
-    fact=RowsFact("compactions", ListedCompaction, narrowing=BY_TOPIC),
+    fact=RowsFact("compactions", ListedCompaction),
 )
 def status(session: Session, topics: CompactedTopics = (), *, replicas: Replicas = False) -> View:
     """Show each partition's dirty ratio, what delays its compaction, and log cleaner failures.

@@ -2,7 +2,7 @@
 
 The lock is held on a file beside the journal, which holds the owner's name. The kernel releases it with its process,
 so a dead owner does not keep it. It excludes runs that share the journal: those of one user on one machine. Other
-playbook runs are excluded by the cluster (`playbooks/group_lock`).
+playbook runs are excluded by the cluster (`playbooks/run_lock`).
 """
 
 from __future__ import annotations
@@ -24,6 +24,12 @@ def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractCon
     another run holds the lock."""
     hint = "wait for the running playbook to finish; `logctl playbook history` lists this machine's playbook runs"
     return _locked("cluster", cluster_id, folder, owner, "a playbook is running on this cluster already", hint)
+
+
+def only_run_of(digest: str, folder: Path) -> AbstractContextManager[None]:
+    """Lock a playbook with its cluster and parameters, which `digest` stands for, also during the run's pauses."""
+    refusal = "this playbook is running with the same parameters already"
+    return _locked("playbook", digest, folder, f"process {os.getpid()}", refusal, "wait for that run to finish")
 
 
 @contextmanager

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from logctl.admin.changes.account import Display
 from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
 from logctl.admin.changes.outcomes import outcome, progress_text
-from logctl.admin.changes.preview import SHELL_HINT, DrawTable, consequence_lines, history_text, lines_text
+from logctl.admin.changes.preview import SHELL_HINT, DrawTable, PreviewLine, consequence_lines, history_text, lines_text
+from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks.events import (
     PlaybookBegun,
     PlaybookEvent,
@@ -23,11 +26,28 @@ from logctl.admin.playbooks.events import (
     PlaybookWarns,
 )
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
-from logctl.admin.playbooks.planning import CHANGES, REMOTE, SKIPPED, TOLD, PlaybookPlan
+from logctl.admin.playbooks.model import step_label
+from logctl.admin.playbooks.planning import (
+    ASKED,
+    CHANGES,
+    CHECKED,
+    HOLDS,
+    LATER,
+    NOTHING,
+    OVER,
+    PAUSED,
+    REFUSED,
+    REMOTE,
+    SKIPPED,
+    TOLD,
+    PlannedStep,
+    PlaybookPlan,
+)
 from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, PlaybookRecord
 from logctl.admin.remote.events import RemoteOutput
 from logctl.common.errors import LogctlError
 
+_BOXES: Final = {OVER: "x", NOTHING: "x", SKIPPED: "-", REFUSED: "!"}
 _SHOWN: Final = 30
 _SEEN_SHOWN: Final = 10
 """How many changes of a step are listed one by one."""
@@ -37,6 +57,25 @@ def consequences_text(plan: PlaybookPlan, width: int | None, *, verbose: bool) -
     """Return the consequences and the warnings of all steps, followed by an empty line."""
     lines = consequence_lines(plan.consequences, plan.warnings, None if verbose else SHELL_HINT)
     return lines_text(lines, width, "  ") + "\n" if lines else ""
+
+
+def checklist_text(steps: Iterable[PlannedStep], width: int | None) -> str:
+    """Return a line for each step, with the step's changes or reasons below that line."""
+    return lines_text((line for step in steps for line in _checklist_lines(step)), width, "  ")
+
+
+def _checklist_lines(step: PlannedStep) -> Iterator[PreviewLine]:
+    state = SKIPPED if step.was_skipped else step.state
+    details = [with_units(sentence) for sentence in step.sentences]
+    if state in (CHECKED, PAUSED, ASKED, LATER) and details:
+        summary = details.pop(0)
+    else:
+        summary = "" if state in (CHANGES, REMOTE, TOLD) else state
+    box = "x" if summary == HOLDS else _BOXES.get(state, " ")
+    risk = "" if step.risk is Risk.SAFE else f"  [{step.risk.name.lower()}]"
+    title = f"{step_label(step.key)}  {step.title}{summary and ': '}{summary}"
+    yield PreviewLine(title, lead=f"[{box}] ", mark=risk)
+    yield from (PreviewLine(detail, lead=" " * 7) for detail in details)
 
 
 def plan_text(
@@ -52,10 +91,9 @@ def plan_text(
     steps = [step for step in plan.steps if step.state != TOLD] if is_listed else []
     if is_confirmed and not (is_full or plan.refusals):
         steps = [step for step in steps if step.state == REMOTE]
-    for step in steps if is_full else steps[:_SHOWN]:
-        what = with_units("; ".join(step.sentences))
-        state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
-        text += neutral(f"  {step.key}  {step.title}: {SKIPPED if step.was_skipped else state}{what}") + "\n"
+    if plan.refusals and not is_full:  # the error repeats the reason, and later steps assume that the step has run
+        steps = [*steps[: steps.index(plan.refusals[0])][1 - _SHOWN :], plan.refusals[0]._replace(sentences=())]
+    text += checklist_text(steps if is_full else steps[:_SHOWN], width)
     if verbose:
         text += history_text(whole.changes, draw)
     elif len(steps) > _SHOWN and not is_full:
@@ -81,7 +119,7 @@ class RunAccount:
 
     def advise(self, error: LogctlError) -> None:
         """Add to the error's hint how to continue the run."""
-        if self.run_id and not self._turned_back:
+        if self.run_id and not self._turned_back and self.run_id not in error.hint:
             error.hint = "; ".join(filter(None, [error.hint, self._way_on()]))
 
     def _way_on(self) -> str:
@@ -94,30 +132,34 @@ class RunAccount:
         elif isinstance(event, PlaybookStepChanged):
             record = event.record
             self._turned_back = self._turned_back or record.state in (TAKEN_BACK, STAYS)
-            self._display.show_status(f"playbook step {record.key}: {record.title}")
+            self._display.show_status(f"playbook step {step_label(record.key)}: {record.title}")
             if self._seen > _SEEN_SHOWN:
-                self._display.print_line(f"{record.key}  and {self._seen - _SEEN_SHOWN} more")
+                self._display.print_line(f"{step_label(record.key)}  and {self._seen - _SEEN_SHOWN} more")
             is_reported = event.is_unnamed and self._seen > 0
             self._seen = 0
             if record.state != "begun" and not is_reported:
                 what = f" ({'; '.join(event.sentences)})" if event.sentences else ""
-                self._display.print_line(f"{record.key}  {record.title}: {record.state}{what}")
+                self._display.print_line(f"{step_label(record.key)}  {record.title}: {record.state}{what}")
         elif isinstance(event, PlaybookRollsBack):
             self._turned_back = True
         elif isinstance(event, PlaybookWaits):
-            self._display.show_status(
-                f"playbook step {event.key}: {event.sentence}; the wait times out in {event.left_s:.0f} s"
+            step, left = self._record.steps.get(event.key), duration_text(round(event.left_s) * 1000)
+            self._show_wait(
+                f"{step_label(event.key)}  {event.sentence}, {left} left{f': {step.title}' if step else ''}"
             )
         elif isinstance(event, PlaybookTells):
             self._show_report(event.text)
         elif isinstance(event, PlaybookProgress):
             self._progress(event)
         elif isinstance(event, PlaybookRetries | PlaybookSees):
-            self._display.print_line(f"{event.key}  {event.sentence}")
+            self._display.print_line(f"{step_label(event.key)}  {event.sentence}")
         elif isinstance(event, PlaybookWarns):
-            self._display.warn(f"playbook step {event.key}: {event.sentence}")
+            self._display.warn(f"playbook step {step_label(event.key)}: {event.sentence}")
         elif isinstance(event, RemoteOutput):
             self._show_remote(event)
+
+    def _show_wait(self, status: str) -> None:
+        self._display.show_status(status)
 
     def _show_report(self, text: str) -> None:
         self.reports.append(text)
@@ -130,14 +172,16 @@ class RunAccount:
     def _progress(self, event: PlaybookProgress) -> None:
         inner = event.event
         if isinstance(inner, StepStarted):
-            self._display.show_status(f"playbook step {event.key}: {inner.step.sentence}")
+            self._display.show_status(f"playbook step {step_label(event.key)}: {inner.step.sentence}")
         elif isinstance(inner, Progressed):
-            self._display.show_status(f"playbook step {event.key}: {progress_text(inner)}")
+            self._display.show_status(f"playbook step {step_label(event.key)}: {progress_text(inner)}")
         elif isinstance(inner, Waiting):
-            self._display.show_status(f"playbook step {event.key}: waiting until the cluster shows the step's change")
+            self._display.show_status(
+                f"playbook step {step_label(event.key)}: waiting until the cluster shows the step's change"
+            )
         elif isinstance(inner, GateClosed):
-            self._display.print_line(f"{event.key}  waiting: {'; '.join(inner.sentences)}")
+            self._display.print_line(f"{step_label(event.key)}  waiting: {'; '.join(inner.sentences)}")
         elif isinstance(inner, Verified):
             self._seen += 1
             if self._seen <= _SEEN_SHOWN:
-                self._display.print_line(f"{event.key}  {outcome(inner)}")
+                self._display.print_line(f"{step_label(event.key)}  {outcome(inner)}")

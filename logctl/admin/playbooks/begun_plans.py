@@ -16,7 +16,7 @@ def last_plan(record: PlaybookRecord, key: str) -> JournalledPlan | None:
     plans = plans_of(read_history(Journal()), record, key)
     if not plans and record.has_foreign_entries:
         plans = plans_of(read_history(record.journal), record, key)
-    return plans[-1] if plans else None
+    return plans[-1] if plans and key not in record.due_again else None
 
 
 def taken_up(

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from logctl.admin.expressions.expressions import Expression
 from logctl.admin.playbooks.model import LoopStep, Playbook, PlaybookStep
+from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.runs import PlaybookRecord
 from logctl.admin.playbooks.variables import keyed_items
@@ -21,8 +23,9 @@ def recorded_playbook(record: PlaybookRecord) -> Playbook:
 
 def is_edited(record: PlaybookRecord) -> bool:
     """Return whether the run's file is still there, with another text than the run has."""
+    is_ready_made = Path(record.path).parent == ready_made_folder()  # an upgrade is no edit
     try:
-        return not record.is_foreign and read_text(record.path) != record.text
+        return not (record.is_foreign or is_ready_made) and read_text(record.path) != record.text
     except UsageError:
         return False
 

@@ -66,7 +66,7 @@ def _in_tokens(tokens: Sequence[str], variables: Types) -> Iterator[UnknownField
         elif token == "." or (key := _literal_key(tokens[at : at + 3])):
             name, at = (name, at + 2) if token == "." else (key, at + 3)
             fields = _fields(hint)
-            if (fields or _entry(hint)) and name not in fields:
+            if (fields or _entry(hint) or hint in (bool, int, float, str)) and name not in fields:
                 yield UnknownField(owner, name, tuple(fields))
             hint = fields.get(name)
         elif token == "[":

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from logctl.admin.changes.drift import OnDrift
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.parameters import SECRET, PlaybookParameter
-from logctl.admin.journal.history import RUNNING, UNDONE
+from logctl.admin.journal.history import DONE, RUNNING, UNDONE
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.playbooks.consequences import with_consequences
-from logctl.admin.playbooks.model import Playbook, has_undo_steps, only_reads, values_of
+from logctl.admin.playbooks.finished_steps import compared_run
+from logctl.admin.playbooks.model import Playbook, has_undo_steps, only_reads, step_label, values_of
 from logctl.admin.playbooks.planning import PlaybookPlan, PlaybookPlanner, refuse_other_context
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.runs import PlaybookRecord, refusal_to_continue
@@ -20,7 +22,11 @@ from logctl.common.errors import Declined, OperationFailed, UsageError
 
 
 def plan_run(
-    session: Session, playbook: Playbook, values: Mapping[str, Any], record: PlaybookRecord | None = None
+    session: Session,
+    playbook: Playbook,
+    values: Mapping[str, Any],
+    record: PlaybookRecord | None = None,
+    on_drift: OnDrift = OnDrift.REFUSE,
 ) -> PlaybookPlan:
     """Plan a new run, or the rest of the run `record`, with the consequences of its steps."""
     refuse_other_context(session, playbook)
@@ -28,6 +34,9 @@ def plan_run(
         cluster_id = session.cluster.refresh(session.deadline).cluster_id
         refuse_other_cluster(record.cluster_id, cluster_id, f"playbook run {record.run_id}")
         record = reviewed_run(session, playbook, values, record, for_rollback=False)
+        if record.state != DONE:
+            record = compared_run(session, playbook, values, record, on_drift)
+            session.deadline.renew()
     planned = PlaybookPlanner(session, record, machines(session, playbook)).whole(playbook, dict(values))
     return with_consequences(planned, session)
 
@@ -47,7 +56,7 @@ def raise_first_refusal(planned: PlaybookPlan) -> None:
     """Raise OperationFailed if a step would be refused."""
     if planned.refusals:
         first = planned.refusals[0]
-        message = f"playbook step {first.key} would be refused: {first.sentences[0]}"
+        message = f"playbook step {step_label(first.key)} would be refused: {first.sentences[0]}"
         raise OperationFailed(message, *first.sentences[1:2])
 
 

@@ -102,7 +102,13 @@ PLANNED: Final = Listing(
         plain("STEP", "name"),
         plain("TITLE", "title", prose=True),
         plain("STATE", "state"),
-        plain("RISK", "risk", spare=DETAIL),
+        Column(
+            "RISK",
+            lambda step: None if step["state"] == "refused" else step["risk"],
+            spare=DETAIL,
+            value=lambda step: step["risk"],
+            field="risk",
+        ),
         Column(
             "WHAT",
             lambda one: with_units("; ".join(one["sentences"])) or None,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
@@ -25,6 +26,7 @@ ITEM: Final = "item"
 OWN_UNDO: Final = "steps"
 WITHOUT_UNDO: Final = "none"
 RETRY_DELAY_S: Final = 5.0
+_LOOP_ITEM: Final = re.compile(r"\.([a-z]+)=(.*?)(?=\.\d+(?:$|\.undo\.|\.[a-z]+=))")
 
 
 class ChangeStep(NamedTuple):
@@ -146,6 +148,12 @@ def default_title(kind: StepKind) -> str:
     if isinstance(kind, RemoteStep):
         return f"{kind.verb} on nodes"
     return "approval" if isinstance(kind, ApprovalStep) else "report"
+
+
+def step_label(key: str) -> str:
+    """Return a step's key as operators read it: '3.1 (broker 2)' for '3.broker=2.1'."""
+    items = [name if noun == ITEM else f"{noun} {name}" for noun, name in _LOOP_ITEM.findall(key)]
+    return f"{_LOOP_ITEM.sub('', key)} ({', '.join(items)})" if items else key
 
 
 def kind_name(kind: StepKind) -> str:

@@ -35,16 +35,18 @@ from logctl.admin.playbooks.model import (
     PlaybookStep,
     RemoteStep,
     TellStep,
+    default_title,
     gate_of,
     only_reads,
     only_reports,
     skipped_value,
+    step_label,
 )
+from logctl.admin.playbooks.option_hints import explaining_options
 from logctl.admin.playbooks.projection import Projection, can_affect
 from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord
-from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.runner import resolved, with_saved_deletions
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
@@ -61,6 +63,7 @@ REMOTE: Final = "remote"
 ASKED: Final = "approval"
 TOLD: Final = "report"
 OVER: Final = "done"
+HOLDS: Final = "holds now"
 _PLACING_VERBS: Final = ("set-rf", "drain", "undrain", "decommission", "fill", "demote")
 
 
@@ -105,7 +108,7 @@ class PlaybookPlan(NamedTuple):
     def consequences(self) -> tuple[Consequence, ...]:
         """Those of all steps, each labelled with its step. A step's plan warnings say some of them already."""
         return tuple(
-            entry._replace(label=f"Step {step.key}", message=entry._replace(advice="").sentence)
+            entry._replace(label=f"Step {step_label(step.key)}", message=entry._replace(advice="").sentence)
             for step in self.steps
             if step.plan is not None
             for entry in step.plan.consequences or ()
@@ -181,30 +184,31 @@ class PlaybookPlanner:
             yield from self._step(step, key, variables)
 
     def _step(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Iterator[PlannedStep]:
-        title = step.title if isinstance(step.title, str) else f"step {key}"
+        title = step.title if isinstance(step.title, str) else default_title(step.kind)
         started = self._record is not None and self._record.has_started(key)
         read = [step.title, None if started else step.when, *_read_by(step)]
         if gate_of(step, has_started=started) and (self._record is not None or self._projected):
             self._unforeseen = self._unforeseen or key  # the gate is waited for
         behind = self._unforeseen or self._projected
         try:
+            if not variables.unknown_in(step.title):
+                title = shown(variables.filled(step.title, self._session))
             if unknown := variables.unknown_in(read):
                 names = ", ".join(f"`{name}`" for name in unknown)
-                reason = f"playbook step {key} needs these variables, which earlier steps have not set yet: {names}"
+                reason = f"needs the results of earlier steps: {names}"
                 yield self._later(step, key, title, variables, reason)
                 return
-            title = shown(variables.filled(step.title, self._session))
             if step.when is not None and not started and not variables.truth(step.when, self._session):
                 yield self._skipped(step, key, title, variables)
             elif isinstance(step.kind, LoopStep):
-                yield from self._loop(step, step.kind, key, variables)
+                yield from self._loop(step, step.kind, key, title, variables)
             else:
                 yield _with_retries(self._planned(step, key, title, variables), step)
         except LogctlError as error:
             may_pass = behind and variables.reads_cluster(read) and not isinstance(error, FaultyExpression)
             if may_pass and not self._session.deadline.cancelled:
                 self._session.deadline.renew()
-                may_fail = f"playbook step {key} may fail: {error.message}"
+                may_fail = f"may fail: {error.message}"
                 yield self._later(step, key, title, variables, _depends(behind, key), may_fail)
             elif isinstance(error, Unreachable | DeadlineExceeded):
                 raise
@@ -214,14 +218,14 @@ class PlaybookPlanner:
     def _skipped(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         assert step.when is not None
         if (self._unforeseen or self._projected) and variables.reads_cluster(step.when):
-            reason = f"playbook step {key} runs only if `{step.when.text}` is true when that step is reached"
+            reason = "not needed now; decided when the step is reached"
             return self._later(step, key, title, variables, reason)
         if step.register:
             variables.values[step.register] = skipped_value(step)
-        return PlannedStep(key, title, SKIPPED, (f"the playbook step's condition {step.when.text} is false",))
+        return PlannedStep(key, title, SKIPPED)
 
     def _loop(
-        self, step: PlaybookStep, loop: LoopStep, key: str, variables: PlaybookVariables
+        self, step: PlaybookStep, loop: LoopStep, key: str, title: str, variables: PlaybookVariables
     ) -> Iterator[PlannedStep]:
         begun = None if self._record is None else self._record.items.get(key)
         items = variables.items(loop, self._session, self._nodes) if begun is None else begun
@@ -229,18 +233,23 @@ class PlaybookPlanner:
         is_fixed = begun is not None or not reads_cluster
         behind = "" if is_fixed else self._unforeseen or self._projected
         if not items and behind:
-            yield self._later(step, key, f"each {loop.noun}", variables, _depends(behind, key))
+            yield self._later(step, key, title, variables, _depends(behind, key))
         elif not items:
-            yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"the `for_each` loop selects no {loop.noun}",))
+            yield PlannedStep(key, title, NOTHING, (f"no {loop.noun} is selected",))
         shape = shape_of_entries(items)
         for prefix, item in keyed_items(key, loop, items):
             inner = variables.inside(loop.variable, item, shape, is_forecast=bool(behind))
-            yield from self._steps(loop.steps, prefix, inner)
+            for planned in self._steps(loop.steps, prefix, inner):
+                if planned.state == REFUSED and step.on_failure == CONTINUE:
+                    failure = f"would fail, and the loop would go on to the next item: {planned.sentences[0]}"
+                    yield planned._replace(state=CHECKED, sentences=(failure,))
+                    break
+                yield planned
 
     def _planned(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         kind = step.kind
         if isinstance(kind, ChangeStep):
-            with playbook_spelling(kind, self._playbook):
+            with explaining_options(kind, self._playbook):
                 return self._change(step, kind, key, title, variables)
         if step.register:
             variables.unknown.add(step.register)
@@ -249,7 +258,7 @@ class PlaybookPlanner:
         if isinstance(kind, PauseStep):
             duration = duration_text(variables.duration_s(kind.duration, self._session) * 1000)
             self._unforeseen = key
-            return PlannedStep(key, title, PAUSED, (f"playbook step {key} waits for {duration}",))
+            return PlannedStep(key, title, PAUSED, (duration,))
         if isinstance(kind, RemoteStep):
             return self._remote(kind, key, title, variables)
         if isinstance(kind, ApprovalStep):
@@ -282,34 +291,26 @@ class PlaybookPlanner:
     def _check(
         self, step: PlaybookStep, kind: CheckStep, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        waits = (
-            f"waits up to {duration_text(int(kind.deadline_s * 1000))} for the condition " if kind.deadline_s else ""
-        )
-        action = f"playbook step {key} {waits or 'checks the condition '}{kind.condition.text}"
+        waits = (f"waits up to {duration_text(kind.deadline_s * 1000)}",) if kind.deadline_s else ()
         behind = self._unforeseen or self._projected
         if kind.query is not None and (behind or waits):
-            return self._query_later(key, title, action, bool(waits))
+            return self._checked_later(key, title, waits)  # the query may read whole topics
         variables = variables.with_rows(kind, self._session)
         holds = variables.truth(kind.condition, self._session)  # also for a forecast, which shows the error
         if behind and variables.reads_cluster(kind.condition):
-            if waits:
-                self._unforeseen = key
-            moment = "after the step's health checks pass" if behind == key else f"after step {behind} has run"
-            return PlannedStep(key, title, CHECKED, (f"{action}; the result is known only {moment}",))
-        state = "holds now" if holds else "does not hold now"
+            return self._checked_later(key, title, waits)
+        state = HOLDS if holds else "does not hold now"
         if not holds and waits:
             self._unforeseen = key
         elif not (holds or self.projection or step.on_failure == CONTINUE):
             otherwise = "" if kind.otherwise is None else shown(variables.filled(kind.otherwise, self._session))
-            refusal = f"the step's condition {kind.condition.text} {state}"
-            return PlannedStep(key, title, REFUSED, tuple(filter(None, (refusal, otherwise))))
-        return PlannedStep(key, title, CHECKED, (f"{action}, which {state}",))
+            return PlannedStep(key, title, REFUSED, (otherwise or f'the check "{title}" does not hold',))
+        return PlannedStep(key, title, CHECKED, (state, *(() if holds else waits)))
 
-    def _query_later(self, key: str, title: str, condition: str, waits: bool) -> PlannedStep:
-        """The query does not run now: it may read whole topics, and its result would be out of date."""
+    def _checked_later(self, key: str, title: str, waits: tuple[str, ...]) -> PlannedStep:
         if waits:
             self._unforeseen = key
-        return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the playbook reaches this step",))
+        return PlannedStep(key, title, CHECKED, waits or ("checked when the step is reached",))
 
     def _change(
         self, step: PlaybookStep, kind: ChangeStep, key: str, title: str, variables: PlaybookVariables
@@ -351,7 +352,7 @@ class PlaybookPlanner:
             isinstance(operation, Unresolved) or can_affect(self.projection.after, operation.wants())
         ):
             return (_depends(self._unforeseen or self._projected, key),)  # the error may describe the projection
-        at_present = f"at present the playbook step would be refused: {error.message}"
+        at_present = f"would be refused now: {error.message}"
         if self._unforeseen:
             return _depends(self._unforeseen, key), at_present
         may_fail = step.on_failure == CONTINUE or (step.retries and can_retry(error))
@@ -398,8 +399,8 @@ def _reads_placement(command: ChangeStep, topics: set[str]) -> bool:
 
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:
-    warnings = tuple(f"forecast for playbook step {planned.key}: {warning}" for warning in plan.warnings)
-    sentences = (*planned.sentences, "this plan is a forecast: the playbook step is planned again before it runs")
+    warnings = tuple(f"forecast for playbook step {step_label(planned.key)}: {warning}" for warning in plan.warnings)
+    sentences = (*planned.sentences, "a forecast, planned again when the step is reached")
     return planned._replace(sentences=sentences, plan=plan._replace(warnings=warnings))
 
 
@@ -412,8 +413,8 @@ def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:
 
 def _depends(earlier_key: str, key: str) -> str:
     if earlier_key == key:
-        return f"what playbook step {key} will do is known only after the health checks in its `gate` pass"
-    return f"what playbook step {key} will do depends on the outcome of step {earlier_key}"
+        return "depends on the health checks in the step's `gate`"
+    return f"depends on step {step_label(earlier_key)}"
 
 
 def refuse_other_context(session: Session, playbook: Playbook) -> None:

@@ -22,7 +22,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
@@ -80,6 +80,10 @@ _SAMPLE_RESULTS: Final = {ChangeStep: UNCHANGED, RemoteStep: {ANY_KEY: {"exit_co
 COMMON_FIELDS: Final = ("name", "when", "register", "on_failure", "undo", "gate", "retries", "retry_delay")
 
 
+class _ChangeResult(TypedDict):
+    changed: bool
+
+
 class _Scope(NamedTuple):
     """What an expression may name here. `types`: of the variables whose fields are checked; None checks no fields.
     `secrets`: the variables that must not be shown. `shapes`: of the variables that have no entry in `types`."""
@@ -100,7 +104,8 @@ class _Scope(NamedTuple):
         """The scope behind a step that registers `name`."""
         hidden = {name} if isinstance(kind, RemoteStep) and kind.hide_output else set()
         shape = shape_of_value(_SAMPLE_RESULTS.get(type(kind)))
-        return self.plus(name, shape=shape)._replace(secrets=self.secrets | hidden)
+        hint = _ChangeResult if isinstance(kind, ChangeStep) else None if isinstance(kind, RemoteStep) else bool
+        return self.plus(name, hint, shape)._replace(secrets=self.secrets | hidden)
 
 
 def read_playbook(text: str, source: str, *, checks_fields: bool = True) -> Playbook:
@@ -192,13 +197,14 @@ class _Reader:
         if register in scope.names:
             fields["register"].refuse(f"playbook variable {register} is already defined")
         inside = scope.with_result(register, kind) if register else scope
+        undo = self._undo(fields["undo"], inside) if "undo" in fields else None
         return PlaybookStep(
             _text(fields["name"], scope) if "name" in fields else default_title(kind),
-            kind,
+            _without_undo(kind) if undo == () else kind,
             _condition(fields["when"], scope) if "when" in fields else None,
             register,
             fields["on_failure"].one_of((STOP, ROLLBACK, CONTINUE)) if "on_failure" in fields else STOP,
-            self._undo(fields["undo"], inside) if "undo" in fields else None,
+            undo,
             _gate(fields["gate"]) if "gate" in fields else (),
             given.where,
             *read_retries(fields, kind),
@@ -323,6 +329,14 @@ STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
 """The field that says what a step does -> how it is read."""
 
 
+def _without_undo(kind: StepKind) -> StepKind:
+    """Pass a loop's `undo: none` on to those of its steps that have no `undo` steps."""
+    if not isinstance(kind, LoopStep):
+        return kind
+    steps = (step if step.undo else step._replace(kind=_without_undo(step.kind), undo=()) for step in kind.steps)
+    return kind._replace(steps=tuple(steps))
+
+
 def _loop_source(field: PlaybookField, scope: _Scope) -> tuple[str, Any, type | None]:
     """Return a loop's noun, the list or template that it goes through, and the type of its items."""
     source = _value(field, scope, keeps_digits=False)
@@ -427,7 +441,7 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
     refuse_undefined(found, field, scope.names | UNRESERVED)
     for owner, name, valid in unknown_fields(found.text, scope.types) if scope.types else ():
         near = "".join(f"did you mean `{match}`? " for match in get_close_matches(name, valid, 1))
-        of_list = "read the fields of a list's entries with all, exists, filter, map or an index"
+        of_list = "only tables have fields; read those of a list's entries with all, exists, filter, map or an index"
         hint = f"{near}valid fields: {', '.join(valid)}" if valid else of_list
         field.refuse(f"variable `{owner}` has no field `{name}`", hint)
     if scope.types is not None:

@@ -25,10 +25,11 @@ from logctl.admin.playbooks.model import (
     Playbook,
     PlaybookStep,
     RemoteStep,
+    default_title,
 )
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
 from logctl.admin.playbooks.remote_access import machines
-from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
+from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, TAKEN_BACK, PlaybookRecord, PlaybookStepRecord
 from logctl.admin.playbooks.takeover import reviewed_run
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.common.errors import Declined, OperationFailed
@@ -56,7 +57,7 @@ def steps_to_take_back(
 ) -> list[StepToTakeBack]:
     """Return the steps that were done or begun, the last step first. The journal stands in for a missing playbook, and
     for the items of another machine's loop."""
-    steps = list(_from_playbook(playbook.steps, record, PlaybookVariables(values)))
+    steps = list(started_steps(playbook.steps, record, PlaybookVariables(values)))
     if not record.has_foreign_entries:
         return steps
     by_key = {published_key(step.done.key): step for step in steps}
@@ -65,7 +66,7 @@ def steps_to_take_back(
         has_effect = plans.has_any(done.key) or (done.undo and done.started and done.value != UNCHANGED)
         if is_unknown and has_effect and done.state in (BEGUN, DONE, FAILED, STAYS):
             by_key.setdefault(published_key(done.key), _from_journal(done, record.run_id))
-    return [by_key[key] for key in reversed(record.order) if key in by_key]
+    return [by_key[key] for key in reversed({**record.order, **by_key}) if key in by_key]
 
 
 def _from_journal(done: PlaybookStepRecord, run_id: str) -> StepToTakeBack:
@@ -77,19 +78,22 @@ def _from_journal(done: PlaybookStepRecord, run_id: str) -> StepToTakeBack:
     return StepToTakeBack(done, step, PlaybookVariables({}), reasons.get(done.undo, ""))
 
 
-def _from_playbook(
+def started_steps(
     steps: Sequence[PlaybookStep], record: PlaybookRecord, variables: PlaybookVariables, prefix: str = ""
 ) -> Iterator[StepToTakeBack]:
-    """What was done or begun, the last first; in a loop, too."""
+    """Yield the steps that may have had an effect, the last step first. A loop's own `undo` precedes its steps."""
     keyed = [(f"{prefix}{number}", step) for number, step in enumerate(steps, 1)]
     for key, step in keyed:
         if step.register and key in record.steps:
             variables.values[step.register] = record.steps[key].value
     for key, step in reversed(keyed):
         if isinstance(step.kind, LoopStep):
+            loop = record.steps.get(key) or PlaybookStepRecord(key, default_title(step.kind), BEGUN)
+            if step.undo and record.items.get(key) and loop.state != TAKEN_BACK:
+                yield StepToTakeBack(loop._replace(value=None), step, variables)
             for name, item in reversed([*keyed_items(key, step.kind, record.items.get(key, []))]):
                 inner = variables.inside(step.kind.variable, item)
-                yield from _from_playbook(step.kind.steps, record, inner, name)
+                yield from started_steps(step.kind.steps, record, inner, name)
         elif key in record.steps and _has_done_something(step, record.steps[key], record.has_foreign_entries):
             yield StepToTakeBack(record.steps[key], step, variables)
 

@@ -8,7 +8,8 @@ Theory of operation
 -------------------
 Before and after each step an entry goes into the journal. So a run that ends anywhere, also by `kill -9`, can go on at
 the step where it was: what is done is not repeated, and a change that was under way is taken up by its own plan, which
-the journal has as well. A step that failed is tried again.
+the journal has as well. A step that failed is tried again. Finished steps are compared with the cluster when a run
+continues, also after a pause (`finished_steps.py`).
 
 The operator has confirmed the plan as it was shown. A step whose plan turns out to cost more than anything shown is
 refused when it is reached. Further destructive work within that risk needs a new answer (`confirmed_work.py`).
@@ -17,9 +18,10 @@ refused when it is reached. Further destructive work within that risk needs a ne
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
-from typing import Any, NamedTuple
+from contextlib import ExitStack, contextmanager
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.consequence import Consequence
@@ -33,10 +35,11 @@ from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown, shown_lines
 from logctl.admin.expressions.shapes import shape_of_entries
-from logctl.admin.journal.cluster_lock import only_run_on
+from logctl.admin.journal.cluster_lock import only_run_of
 from logctl.admin.journal.history import DONE, read_history
-from logctl.admin.journal.journal import Journal, owner_name
+from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.journals import journal_to_write
+from logctl.admin.journal.playbook_entries import parameters_digest, text_digest
 from logctl.admin.journal.undo import UndoPlan
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.wording import counted
@@ -52,7 +55,7 @@ from logctl.admin.playbooks.events import (
     PlaybookTells,
     PlaybookWarns,
 )
-from logctl.admin.playbooks.group_lock import held_by_group
+from logctl.admin.playbooks.finished_steps import Drift, drift_refusal, find_drift
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ROLLBACK,
@@ -69,13 +72,16 @@ from logctl.admin.playbooks.model import (
     gate_of,
     kind_name,
     skipped_value,
+    step_label,
     undo_name,
 )
+from logctl.admin.playbooks.option_hints import explaining_options
 from logctl.admin.playbooks.planning import PlaybookPlan
 from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
 from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStepRun
 from logctl.admin.playbooks.retries import StepDeclined, can_retry
 from logctl.admin.playbooks.rollback import NO_UNDO, PlansToTakeBack, StepToTakeBack, steps_to_take_back
+from logctl.admin.playbooks.run_lock import RunLock
 from logctl.admin.playbooks.runs import (
     BEGUN,
     FAILED,
@@ -88,7 +94,6 @@ from logctl.admin.playbooks.runs import (
     outcome_of_rollback,
     refuse_outdated,
 )
-from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.playbooks.waits import pass_gate, pause, wait_for_condition, with_time
 from logctl.admin.remote.events import RemoteOutput
@@ -102,6 +107,9 @@ from logctl.common.errors import (
     StalePlan,
 )
 
+_LONG_PAUSE_S: Final = 600.0
+"""A shorter pause within a loop only sets the loop's pace, and keeps the lock."""
+
 
 class PlaybookFront(NamedTuple):
     """What a run needs of its front end. `approve`: asks the operator, and returns the answer. `command`: its words,
@@ -114,11 +122,11 @@ class PlaybookFront(NamedTuple):
     confirm_unplanned: Callable[[str], bool] | None = None
 
 
-class _TakeItBack(Exception):
-    """A step with `on_failure: rollback` has failed."""
+class _EndRun(Exception):
+    """Ends the run past every `on_failure: continue`. `rolls_back`: a step with `on_failure: rollback` has failed."""
 
-    def __init__(self, key: str, error: LogctlError) -> None:
-        self.key, self.error = key, error
+    def __init__(self, key: str, error: LogctlError, *, rolls_back: bool) -> None:
+        self.key, self.error, self.rolls_back = key, error, rolls_back
 
 
 class PlaybookRun:
@@ -129,6 +137,7 @@ class PlaybookRun:
         self._front = front
         self._record: PlaybookRecord | None = None
         self._writes: RunJournal
+        self._lock: RunLock
         self._planned: PlaybookPlan
         self._risk = Risk.SAFE
         self._confirmed: ConfirmedWork | None = None
@@ -159,7 +168,9 @@ class PlaybookRun:
                 yield PlaybookBegun(self._writes.record)
                 try:
                     yield from self._steps(self._playbook.steps, "", PlaybookVariables(self._values))
-                except _TakeItBack as failed:
+                except _EndRun as failed:
+                    if not failed.rolls_back:
+                        raise failed.error from None
                     if planned.is_taken_over:
                         yield PlaybookWarns(failed.key, "the rollback of another machine's work needs its own preview")
                         raise failed.error from None
@@ -183,12 +194,17 @@ class PlaybookRun:
 
     @contextmanager
     def _alone(self, planned: PlaybookPlan, *, changes: bool) -> Iterator[None]:
-        """Hold the cluster against other runs, and open the journal. Raises Declined while another run holds it."""
+        """Open the journal, and lock the cluster for `changes`. Raises Declined while another run holds the lock."""
         session, self._planned, self._record = self._session, planned, planned.record
         journal = Journal() if session.cluster.is_read_only else journal_to_write(session)
         self._writes = RunJournal(journal)
-        holding = held_by_group(session, owner_name(journal.folder)) if changes else nullcontext()
-        with only_run_on(planned.cluster_id, journal.folder, f"{self._playbook.name}, process {os.getpid()}"), holding:
+        self._lock = RunLock(session, planned.cluster_id, journal.folder, self._playbook.name)
+        with ExitStack() as stack:
+            stack.callback(self._lock.release)
+            if changes:
+                self._lock.take()
+                identity = f"{planned.cluster_id} {parameters_digest(self._values)} {self._playbook.text}"
+                stack.enter_context(only_run_of(text_digest(identity), journal.folder))
             if self._record is not None:
                 refuse_outdated(session.cluster, self._record)
                 self._changed, self._step_records = True, dict(self._record.steps)
@@ -235,9 +251,25 @@ class PlaybookRun:
             if self._record is not None and self._record.is_over(key):
                 value = self._record.steps[key].value
             else:
-                value = yield from self._step(step, key, variables)
+                with self._applying_on_failure(step, key):
+                    value = yield from self._step(step, key, variables)
             if step.register:
                 variables.values[step.register] = value
+
+    @contextmanager
+    def _applying_on_failure(self, step: PlaybookStep, key: str) -> Iterator[None]:
+        """Treat an error in the block as the step's `on_failure` says. A rollback that fails only stops."""
+        try:
+            yield
+        except Cancelled:
+            raise
+        except LogctlError as error:
+            if step.on_failure == ROLLBACK and self._confirmed is not None:
+                raise _EndRun(key, error, rolls_back=True) from None
+            if step.on_failure != CONTINUE or self._session.deadline.cancelled:
+                raise
+            title = self._step_records[key].title if key in self._step_records else f"step {step_label(key)}"
+            self._failures.append(f"{title}: {error.message}")
 
     def _step(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         if self._session.deadline.cancelled:
@@ -247,14 +279,15 @@ class PlaybookRun:
         is_resumed = self._record is not None and self._record.has_started(key)
         if step.when is not None and not is_resumed and not variables.truth(step.when, self._now()):
             value = skipped_value(step)
-            reason = f"the playbook step's condition {step.when.text} is false"
-            yield self._note(blank._replace(state=SKIPPED, value=value), reason)
+            yield self._note(blank._replace(state=SKIPPED, value=value))
             return value
         if isinstance(step.kind, LoopStep):
             if gate_of(step, has_started=key in self._step_records and self._step_records[key].started):
                 yield from pass_gate(self._session, step, key, waits=self._changed)
-            yield from self._loop(step.kind, key, variables)
-            self._note(blank._replace(state=DONE, undo=""))
+            failure_count = len(self._failures)
+            yield from self._loop(step, step.kind, key, variables)
+            if len(self._failures) == failure_count:  # otherwise a resumed run tries the failed steps again
+                self._note(blank._replace(state=DONE, undo=blank.undo if step.undo else ""))
             return None
         yield self._note(self._first_record(blank))
         try:
@@ -264,11 +297,6 @@ class PlaybookRun:
         except LogctlError as error:
             failed = self._step_records[key]._replace(state=FAILED, error=error.message, succeeded=None)
             yield self._note(failed, error.message)
-            if step.on_failure == CONTINUE and not self._session.deadline.cancelled:
-                self._failures.append(f"{title}: {error.message}")
-                return None
-            if step.on_failure == ROLLBACK:
-                raise _TakeItBack(key, error) from None
             raise
         attempt = self._step_records[key].attempt
         kept = value if step.register or (step.undo and value == UNCHANGED) else None
@@ -313,7 +341,7 @@ class PlaybookRun:
         if self._step_records[key].started != started:
             self._note(self._step_records[key]._replace(started=started))
 
-    def _loop(self, loop: LoopStep, key: str, variables: PlaybookVariables) -> Events:
+    def _loop(self, step: PlaybookStep, loop: LoopStep, key: str, variables: PlaybookVariables) -> Events:
         begun = None if self._record is None else self._record.items.get(key)
         items = begun
         if items is None:
@@ -322,31 +350,61 @@ class PlaybookRun:
         shape = shape_of_entries(items)
         for prefix, item in keyed_items(key, loop, items):
             inner = variables.inside(loop.variable, item, shape)
-            yield from self._steps(loop.steps, prefix, inner)
+            with self._applying_on_failure(step, key):
+                yield from self._steps(loop.steps, prefix, inner)
 
     def _act(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         kind = step.kind
         if isinstance(kind, ChangeStep):
-            with playbook_spelling(kind, self._playbook):
+            with explaining_options(kind, self._playbook):
                 return (yield from self._change(kind, key, variables))
         if isinstance(kind, CheckStep):
             return (
                 yield from wait_for_condition(self._session, variables.with_deadline(kind, self._now()), key, variables)
             )
         if isinstance(kind, PauseStep):
-            return (yield from pause(self._session, variables.duration_s(kind.duration, self._now()), key))
+            duration_s = variables.duration_s(kind.duration, self._now())
+            waiting = self._pause(key, duration_s)
+            return (yield from waiting if "=" in key and duration_s < _LONG_PAUSE_S else self._unlocked(key, waiting))
         if isinstance(kind, RemoteStep):
             return (yield from self._remote(step, kind, key, variables))
         if isinstance(kind, ApprovalStep):
-            question = shown(variables.filled(kind.question, self._now()))
-            if not self._front.approve(question):
-                raise Declined(f"the playbook step was not approved: {question}")
+            asking = self._approval(shown(variables.filled(kind.question, self._now())))
+            yield from asking if "=" in key else self._unlocked(key, asking)
             return True
         assert isinstance(kind, TellStep)
         yield PlaybookTells(shown_lines(variables.filled(kind.text, self._now())))
         return None
 
     # -- kinds of steps ------------------------------------------------------------------------------------------------
+
+    def _pause(self, key: str, duration_s: float) -> Events:
+        """Wait for the duration. A pause that began on this machine keeps its end when the run is resumed."""
+        end_s = time.time() + duration_s
+        if self._record and not self._record.has_foreign_entries and key in self._record.steps:
+            end_s = min(end_s, self._record.steps[key].value or end_s)
+        self._note(self._step_records[key]._replace(value=int(end_s) + 1))
+        yield from pause(self._session, max(0.0, end_s - time.time()), key)
+
+    def _approval(self, question: str) -> Events:
+        yield from ()
+        if not self._front.approve(question):
+            raise Declined(f"the playbook step was not approved: {question}")
+
+    def _unlocked(self, key: str, waiting: Events) -> Events:
+        """Let other playbooks run during a wait, and end the run if a finished step ceased to hold meanwhile."""
+        if self._confirmed is None:
+            return (yield from waiting)
+        earlier = self._drift()
+        was_held = self._lock.release()
+        yield from waiting
+        if was_held:
+            yield from self._lock.wait_and_take(key)
+        if drift := [entry for entry in self._drift() if entry not in earlier]:
+            raise _EndRun(key, drift_refusal(self._writes.run_id, drift), rolls_back=False)
+
+    def _drift(self) -> list[Drift]:
+        return find_drift(self._session, self._playbook, self._values, self._whole_record())
 
     def _change(self, kind: ChangeStep, key: str, variables: PlaybookVariables) -> Events:
         session = self._now()
@@ -400,6 +458,7 @@ class PlaybookRun:
             self._notes[key] = run.plan.notes
             yield from (PlaybookWarns(key, event.consequence.sentence) for event in check_aims(run.plan, run.session))
             return UNCHANGED
+        self._lock.take()
         self._changed = True
         answer = Confirmation(True, name_of(run.plan, self._session.context))
         events = run.events(answer)
@@ -420,6 +479,7 @@ class PlaybookRun:
         work = work_of(kind, hosts, arguments, variables.describe(kind, self._now()))
         assert self._front.nodes is not None, "a front end that runs such steps gives access to nodes"
         self._front.nodes.names(work.hosts)
+        self._lock.take()
         self._changed = True
         before = self._step_records[key]
         remote = RemoteStepRun(kind, variables.values, before.succeeded or {})

@@ -92,6 +92,8 @@ class PlaybookRecord:
         self.is_repeated = False
         """`playbook run` continues the run, so no operator has chosen it."""
         self.warnings: list[str] = []
+        self.due_again: set[str] = set()
+        """The finished steps that no longer hold, and that the operator wants repeated."""
 
     def _set_playbook(self, entry: Mapping[str, Any]) -> None:
         self.text: str = entry.get("text", "")

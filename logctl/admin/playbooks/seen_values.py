@@ -12,11 +12,14 @@ from typing import Any, Final
 
 from logctl.admin.expressions.expressions import Expression, shown
 from logctl.admin.expressions.secret_values import evaluate
+from logctl.admin.listings.units import duration_text, iso_time, size_text
 from logctl.common.errors import OperationFailed
 
 _ENTRIES_SHOWN: Final = 5
+_EARLIEST_TIME_MS: Final = 10**12
+"""A larger value, 31 years, is a time since 1970 and no duration."""
 _QUOTED: Final = re.compile(r"""'([^']*)'|"([^"]*)\"""")
-_IDENTIFYING_FIELDS: Final = ("name", "group", "id", "topic", "number", "check", "subject")
+_IDENTIFYING_FIELDS: Final = ("name", "group", "id", "topic", "number", "partition", "check", "subject")
 
 
 def seen_text(condition: Expression, values: Mapping[str, Any], facts: Collection[str]) -> str:
@@ -64,12 +67,21 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 def _fields_text(table: Mapping[str, Any], fields: Collection[str]) -> str:
-    return " ".join(f"{name}={_value_text(value, fields)}" for name, value in table.items() if name in fields) or "..."
+    return (
+        " ".join(f"{name}={_value_text(name, value, fields)}" for name, value in table.items() if name in fields)
+        or "..."
+    )
 
 
-def _value_text(value: Any, fields: Collection[str]) -> str:
+def _value_text(name: str, value: Any, fields: Collection[str]) -> str:
     if isinstance(value, Mapping):
         return f"{{{_fields_text(value, fields)}}}"
     if isinstance(value, list | tuple):
-        return f"[{','.join(_value_text(entry, fields) for entry in value)}]"
+        return f"[{','.join(_value_text(name, entry, fields) for entry in value)}]"
+    if isinstance(value, int | float) and name.endswith("_ms"):
+        return iso_time(int(value)) if value > _EARLIEST_TIME_MS else duration_text(value)
+    if isinstance(value, int | float) and name.endswith("_bytes"):
+        return size_text(value)
+    if isinstance(value, float):
+        return f"{value:.2f}" if abs(value) < 10 else f"{value:.0f}"
     return "null" if value is None else shown(value)

@@ -56,7 +56,8 @@ def _own_playbook(record: PlaybookRecord, name: str | None) -> Playbook | None:
         if text_digest(playbook.text) != record.digest:
             raise UsageError(
                 f"{name} differs from the playbook {record.name} of run {record.run_id}",
-                "give the same version of the file, without any edit",
+                "give the same version of the file, without any edit; a ready-made playbook of another release can "
+                "instead be run anew",
             )
         return playbook
     if not record.has_foreign_entries:

@@ -81,8 +81,9 @@ class _Review:
             if step.register and done and (self._for_rollback or self._record.is_over(key)):
                 scope.variables.values[step.register] = done.value
                 scope = scope._replace(reported=scope.reported | {step.register}) if is_reported else scope
-            if self._for_rollback and isinstance(step.kind, LoopStep) and has_undo_steps(step.kind.steps):
+            if self._for_rollback and isinstance(step.kind, LoopStep) and has_undo_steps((step,)):
                 self._loop(step.kind, key, scope)
+                self._steps_of_undo(step, key, scope)
             elif self._for_rollback and done and done.started and done.state not in (SKIPPED, TAKEN_BACK):
                 self._steps_of_undo(step, key, scope)
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import shown
 from logctl.admin.health.checks import find as findings
+from logctl.admin.listings.units import duration_text, iso_time
 from logctl.admin.playbooks.events import (
     Events,
     PlaybookSees,
@@ -28,6 +30,7 @@ from logctl.common.errors import (
 )
 
 _GATE_PATIENCE_S: Final = 300.0
+_REPORT_EVERY_S: Final = 10.0
 
 
 def with_time(session: Session, timeout_s: float | None = None) -> Session:
@@ -37,6 +40,8 @@ def with_time(session: Session, timeout_s: float | None = None) -> Session:
 
 def pause(session: Session, duration_s: float, key: str) -> Events:
     end = with_time(session, duration_s).deadline
+    if duration_s >= _REPORT_EVERY_S:
+        yield PlaybookSees(key, f"pausing until {iso_time(int(time.time() + duration_s) * 1000).replace('.000', '')}")
     while not (end.expired or end.cancelled):
         yield PlaybookWaits(key, "pausing", end.left_s)
         end.pause(1.0)
@@ -46,7 +51,7 @@ def pause(session: Session, duration_s: float, key: str) -> Events:
 
 def wait_for_condition(session: Session, kind: CheckStep, key: str, variables: PlaybookVariables) -> Events:
     patience = with_time(session, kind.deadline_s).deadline
-    backoff, last_seen = Backoff(), ""
+    backoff, last_seen, next_report_s = Backoff(), "", 0.0
     while True:
         started_s = patience.elapsed_s
         obstacle, seen = _obstacle(session, kind, variables, patience)
@@ -55,15 +60,15 @@ def wait_for_condition(session: Session, kind: CheckStep, key: str, variables: P
         if session.deadline.cancelled:
             raise Cancelled("the playbook run was cancelled while it waited for a condition")
         if patience.expired and (kind.query is None or seen is not variables):
-            waited = f" after {kind.deadline_s:g} s" if kind.deadline_s else ""
+            waited = f" after {duration_text(kind.deadline_s * 1000)}" if kind.deadline_s else ""
             otherwise = "" if kind.otherwise is None else shown(seen.filled(kind.otherwise, with_time(session)))
             unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
             values = f" (last seen: {obstacle})" if obstacle else ""
             raise OperationFailed(f"{otherwise or unmet}{values}", kind.condition.where)
-        if obstacle and obstacle != last_seen:
+        if obstacle and obstacle != last_seen and patience.elapsed_s >= next_report_s:
+            last_seen, next_report_s = obstacle, patience.elapsed_s + _REPORT_EVERY_S
             yield PlaybookSees(key, f"waiting: {obstacle}")
-        last_seen = obstacle
-        yield PlaybookWaits(key, f"waiting for the step's condition `{kind.condition.text}`", patience.left_s)
+        yield PlaybookWaits(key, "waiting", patience.left_s)
         if kind.query is not None:
             patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
         backoff.pause(patience)
@@ -86,7 +91,7 @@ def _obstacle(
 def pass_gate(session: Session, step: PlaybookStep, key: str, *, waits: bool) -> Events:
     """Wait until the checks that the step names find nothing. Unless `waits`, a finding refuses the step."""
     patience = with_time(session, _GATE_PATIENCE_S).deadline
-    backoff = Backoff()
+    backoff, last_seen = Backoff(), ""
     while found := findings(session.cluster, step.gate, with_time(session).deadline):
         problems = "; ".join(f"{one.subject}: {one.sentence}" for one in found)
         if not waits or patience.expired:
@@ -95,5 +100,8 @@ def pass_gate(session: Session, step: PlaybookStep, key: str, *, waits: bool) ->
                 f"playbook step {key} was not started because a health check failed: {problems}",
                 f"run `logctl playbook {verb}` when `logctl cluster health` shows that the failed health check passes",
             )
+        if (checks := ", ".join(sorted({finding.check for finding in found}))) != last_seen:
+            last_seen = checks
+            yield PlaybookSees(key, f"waiting for the health checks: {checks}")
         yield PlaybookWaits(key, problems, patience.left_s)
         backoff.pause(patience)

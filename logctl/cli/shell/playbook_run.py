@@ -78,6 +78,9 @@ class PlaybookAccount(RunAccount):
             if self.run_id and self._as_data:
                 output.write_document({**self.document(), **failure}, self._form)
 
+    def _show_wait(self, status: str) -> None:
+        self._pulse.show_status(status if sys.stderr.isatty() else "")  # a log gets only the changes of a wait
+
     def _show_report(self, text: str) -> None:
         (self._pulse.print_line if self._as_data else self._pulse.write)(text)
 

@@ -11,7 +11,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.journal.history import DONE
 from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks import runs
-from logctl.admin.playbooks.consequences import with_consequences
 from logctl.admin.playbooks.events import (
     PlaybookEvent,
     PlaybookProgress,
@@ -23,13 +22,13 @@ from logctl.admin.playbooks.events import (
     PlaybookWaits,
     PlaybookWarns,
 )
-from logctl.admin.playbooks.model import Playbook, only_reads
-from logctl.admin.playbooks.planning import NOTHING, SKIPPED, TOLD, PlannedStep, PlaybookPlanner, refuse_other_context
+from logctl.admin.playbooks.launch import plan_run, raise_first_refusal
+from logctl.admin.playbooks.model import Playbook, only_reads, step_label
+from logctl.admin.playbooks.planning import NOTHING, SKIPPED, TOLD, PlannedStep
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Confirmation, guard_decision
-from logctl.common.errors import OperationFailed
 from logctl.tui.control.checklist import Checklist, ChecklistRun, ChecklistStep, StepState
 
 _STATES: Final = {
@@ -46,17 +45,13 @@ class PlaybookJobRun(ChecklistRun):
     """A run that a job can carry out as it does a change."""
 
     def __init__(self, session: Session, playbook: Playbook, values: dict[str, Any], command: str) -> None:
-        refuse_other_context(session, playbook)
         self._session = session
         self._playbook = playbook
         self._values = values
         self._command = command
         self._nodes = machines(session, playbook)
-        planned = PlaybookPlanner(session, nodes=self._nodes).whole(playbook, dict(values))
-        if planned.refusals:
-            first = planned.refusals[0]
-            raise OperationFailed(f"playbook step {first.key} would be refused: {'; '.join(first.sentences)}")
-        self._planned = with_consequences(planned, session)
+        self._planned = planned = plan_run(session, playbook, values)
+        raise_first_refusal(planned)
         self.plan = self._planned.whole()
         self.only_reads = only_reads(playbook.steps)
         unlisted = (TOLD, NOTHING) if self.only_reads else (TOLD,)
@@ -87,11 +82,11 @@ class PlaybookJobRun(ChecklistRun):
         if isinstance(event, RemoteOutput):
             return "\n".join(event.labelled_lines())
         if isinstance(event, PlaybookRetries | PlaybookSees | PlaybookWarns):
-            return f"step {event.key}: {event.sentence}"
+            return f"step {step_label(event.key)}: {event.sentence}"
         if isinstance(event, PlaybookRollsBack):
             return "a playbook step has failed: the earlier steps are being undone"
         if isinstance(event, PlaybookWaits):
-            sentence = f"{event.sentence}; the wait times out in {duration_text(round(event.left_s) * 1000)}"
+            sentence = f"{event.sentence}, {duration_text(round(event.left_s) * 1000)} left"
             for step in self.checklist.steps:
                 if step.key == event.key:
                     self.checklist.put(step._replace(state=StepState.RUNNING, sentences=(sentence,)))

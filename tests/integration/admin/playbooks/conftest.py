@@ -1,3 +1,3 @@
-from support.fixtures.playbooks import ground, name, shell
+from support.fixtures.playbooks import ground, kafka, name, shell
 
-__all__ = ["ground", "name", "shell"]
+__all__ = ["ground", "kafka", "name", "shell"]

@@ -29,10 +29,7 @@ def test_steps_behind_a_remote_step_are_judged_when_they_are_reached(shell: Play
 """)
     steps = shell.json("playbook", "plan", path)["steps"]
     assert [step["state"] for step in steps] == ["remote", "check", *["planned when it is reached"] * 3]
-    assert steps[1]["sentences"] == [
-        f"playbook step 2 checks the condition topics.exists(t, t.name == '{name}'); "
-        "the result is known only after step 1 has run"
-    ]
+    assert steps[1]["sentences"] == ["checked when the step is reached"]
     assert steps[4]["risk"] == "destructive"
     shell("playbook", "run", path, "-y")
     assert [step.rpartition(": ")[2] for step in shell.last["steps"]] == ["done"] * 6
@@ -43,8 +40,8 @@ def test_a_step_behind_a_wait_or_an_approval_does_not_forbid_the_run(shell: Play
     path = shell.write(f"  - {first}\n  - {{change: topic delete, with: {{topics: none-such}}}}\n")
     [_, step] = shell.json("playbook", "plan", path)["steps"]
     assert step["state"] == "planned when it is reached"
-    assert step["sentences"][0] == "what playbook step 2 will do depends on the outcome of step 1"
-    assert step["sentences"][1].startswith("at present the playbook step would be refused: ")
+    assert step["sentences"][0] == "depends on step 1"
+    assert step["sentences"][1].startswith("would be refused now: ")
 
 
 def test_a_step_behind_a_wait_that_is_over_is_refused_at_once(shell: PlaybookShell) -> None:

@@ -14,7 +14,7 @@ from support.killed_commands import Kill
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.journal.cluster_lock import only_run_on
-from logctl.admin.playbooks.group_lock import held_by_group
+from logctl.admin.playbooks.run_lock import held_by_group
 from logctl.common.errors import Declined
 
 GROWS = """
@@ -146,7 +146,7 @@ def test_a_run_that_is_killed_while_it_takes_itself_back_is_not_resumed(shell: P
     assert (shell.topic(name), shell.last["state"]) == (None, "undone")
 
 
-@pytest.mark.parametrize("step", ["check: cluster.under_replicated < 'a'", "tell: ${topics.map(t, [t][0]).count()}"])
+@pytest.mark.parametrize("step", ["check: cluster.under_replicated < 'a'", "tell: ${topics.map(t, [t][0]) + 1}"])
 def test_a_plan_with_a_step_that_cannot_be_evaluated_does_not_start(shell: PlaybookShell, name: str, step: str) -> None:
     path = shell.write(f"  - change: topic create\n    with: {{topic: {name}}}\n  - {step}\n")
     assert "step 2 would be refused" in shell("playbook", "run", path, "-y", code=1).err

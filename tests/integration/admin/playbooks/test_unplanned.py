@@ -5,22 +5,12 @@ from __future__ import annotations
 import pytest
 from support.fixtures.cli import run_in_process
 
-from logctl import api
 from logctl.common.errors import Declined
 
 DELETE_NEW = "{change: topic delete, with: {topics: NAME-new}, when: \"topics.exists(t, t.name == 'NAME-new')\"}"
 LOOP = """{for_each: topic, where: "topic.name.startsWith('NAME')",
     steps: [{change: topic delete, with: {topics: "${topic.name}"}}]}"""
 PATTERN = "{change: topic delete, with: {matching: 'NAME*'}, retries: 1, retry_delay: 1ms}"
-
-
-@pytest.fixture
-def kafka(shell, name, monkeypatch):
-    for variable, value in shell.env.items():
-        monkeypatch.setenv(variable, value)
-    with api.connect(shell.address) as connection:
-        connection.topic.create(name, partitions=2).apply()
-        yield connection
 
 
 @pytest.fixture
