@@ -57,11 +57,12 @@ class Access:
 
 class Secured(NamedTuple):
     """What TLS negotiated: 'TLSv1.3', the cipher's name, and until when the broker's certificate is valid, in ms since
-    1970; None when certificates are not checked."""
+    1970; None when certificates are not checked. `certificate`: the broker's, in DER."""
 
     version: str
     cipher: str
     valid_until_ms: int | None
+    certificate: bytes | None
 
 
 class Channel:
@@ -168,7 +169,8 @@ class TlsChannel(Channel):
         cipher = self._tls.cipher()
         until = (self._tls.getpeercert() or {}).get("notAfter")
         valid_until_ms = int(ssl.cert_time_to_seconds(until)) * 1000 if isinstance(until, str) else None
-        return Secured(self._tls.version() or "", cipher[0] if cipher else "", valid_until_ms)
+        certificate = self._tls.getpeercert(binary_form=True)
+        return Secured(self._tls.version() or "", cipher[0] if cipher else "", valid_until_ms, certificate)
 
     def receive(self, into: memoryview) -> int:
         self.write_waits_for_read = False

@@ -11,12 +11,12 @@ from logctl.admin.catalogue.move_arguments import (
     PerBroker,
     ThrottleOrDefault,
 )
-from logctl.admin.catalogue.read_registry import Repeat, SnapshotFact, read
+from logctl.admin.catalogue.read_registry import Repeat, SessionFact, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids_text, node_row
+from logctl.admin.nodes.listing import DESCRIBED, LISTED, CertificateFacts, VersionFacts, described, ids_text, node_row
 from logctl.admin.remote.drift_listing import DRIFT
 from logctl.common.errors import OperationFailed
 
@@ -90,11 +90,27 @@ def _broker_facts(view: ClusterView) -> list[BrokerFacts]:
     return found
 
 
+def _certificate_facts(session: Session) -> list[CertificateFacts]:
+    from logctl.admin.nodes.served import served_certificates
+
+    return served_certificates(session.cluster, session.deadline)
+
+
+def _version_facts(session: Session) -> list[VersionFacts]:
+    from logctl.admin.nodes.served import running_versions
+
+    return running_versions(session.cluster, session.deadline)
+
+
 @read(
     LISTED,
     example="--sort -size",
     watch=Repeat(),
-    fact=SnapshotFact("brokers", BrokerFacts, ("topics", "log_dirs", "quorum"), _broker_facts),
+    fact=[
+        SnapshotFact("brokers", BrokerFacts, ("topics", "log_dirs", "quorum"), _broker_facts),
+        SessionFact("certificates", CertificateFacts, _certificate_facts),
+        SessionFact("versions", VersionFacts, _version_facts),
+    ],
 )
 def list_(session: Session) -> View:
     """List the nodes of the cluster with their roles, leader and replica counts, and sizes."""
@@ -297,6 +313,10 @@ def restart(
             "TEXT",
         ),
     ] = (),
+    expect_new: Annotated[
+        Literal["certificate", "version"] | None,
+        Argument("Stop at the first node whose certificate, or version, is the same after its restart. Implies --ssh."),
+    ] = None,
 ) -> Unresolved:
     """Restart nodes one at a time, the active controller last, on this machine or over SSH.
 
@@ -308,8 +328,8 @@ def restart(
     """
     from logctl.admin.remote.rolling_requests import RollingRestart, RollingTarget, rolling_options
 
-    target = RollingTarget(nodes, rolling_options(blocking, node_timeout), data, ssh or bool(before))
-    return RollingRestart(target, rolling, before)
+    target = RollingTarget(nodes, rolling_options(blocking, node_timeout), data, ssh or bool(before or expect_new))
+    return RollingRestart(target, rolling, before, expect_new)
 
 
 @change(
@@ -384,6 +404,7 @@ def secure(
     *,
     blocking: Blocking = False,
     data: Data = None,
+    at_least: Annotated[bool, Argument("Leave nodes alone that are at a later security stage.")] = False,
 ) -> Unresolved:
     """Enable TLS, passwords and ACLs on this machine's running nodes, one stage per rolling restart.
 
@@ -398,7 +419,7 @@ def secure(
     from logctl.admin.nodes.rolling import RollingOptions
     from logctl.admin.nodes.securing import SecureRequest
 
-    return SecureRequest(stage, RestartRequest((), RollingOptions(blocking), data))
+    return SecureRequest(stage, RestartRequest((), RollingOptions(blocking), data), at_least)
 
 
 @change(

@@ -39,6 +39,19 @@ class ListedNode(TypedDict):
     build: Annotated[ListedBuild | None, "the build of logctl that the node runs; null: not reported"]
 
 
+class CertificateFacts(TypedDict):
+    broker: int
+    fingerprint: Annotated[str, "the certificate's SHA-256 hash, in hexadecimal"]
+    subject: str
+    expires_ms: Annotated[int | None, "null if the client does not verify certificates"]
+
+
+class VersionFacts(TypedDict):
+    node: int
+    engine: Annotated[str | None, "'logctl', or 'apache' for every other broker; null: not reported"]
+    version: Annotated[str | None, "logctl's build, or the newest supported metadata.version; null: not reported"]
+
+
 class NodeDirectory(TypedDict):
     path: str
     error: Annotated[str | None, "Kafka's error name if the log directory is offline"]

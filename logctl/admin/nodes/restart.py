@@ -18,6 +18,7 @@ from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Sna
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.cluster_lock import only_restart_on
 from logctl.admin.journal.journal import Journal
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.nodes.local_node import local_nodes_of
 from logctl.admin.nodes.rolling import (
     NodeService,
@@ -63,6 +64,9 @@ class RestartRequest(NamedTuple):
             )
         node_identity.check_running_nodes(folder, start_options.load(folder).settings)
         facts = rolling_facts(session.cluster, session.deadline)
+        if not self.node_ids and (others := sorted(facts.members.difference(wanted))):
+            left_out = with_noun("node", [str(node_id) for node_id in others], 10)
+            session.cluster.warn_operator(f"only the nodes in {folder} are restarted, which leaves out {left_out}")
         order = sorted(dict.fromkeys(wanted), key=lambda node_id: facts.turn(node_id, here[node_id].is_running))
         return RestartNodes(tuple(here[node_id] for node_id in order), str(folder), facts, self.options)
 

@@ -57,10 +57,11 @@ class StageArguments(TypedDict):
 
 
 class SecureRequest(NamedTuple):
-    """Take all nodes that `restart` names to `stage`."""
+    """Take all nodes that `restart` names to `stage`. With `at_least`, no node goes back to that stage."""
 
     stage: str
     restart: RestartRequest
+    at_least: bool = False
 
     def check(self) -> None:
         """The registry has checked the stage."""
@@ -84,6 +85,8 @@ class SecureRequest(NamedTuple):
                 f"run `logctl node secure prefer` first, then repeat `logctl node secure require` "
                 f"with -C {folder.name} or --command-config {shell_words.quote(str(admin_properties(folder)))}",
             )
+        if self.at_least and min(map(_STAGES.index, stages.values())) >= _STAGES.index(self.stage):
+            return SecureNodes(self.stage, restart._replace(nodes=()), {})
         behind = tuple(node for node in restart.nodes if stages[node.node_id] != self.stage)
         return SecureNodes(self.stage, restart._replace(nodes=behind), stages)
 
@@ -142,7 +145,7 @@ class SecureNodes(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"switch the nodes to {_stage_text(self.stage)}"
         if not self.restart.nodes:
-            return Plan(title, notes=(f"all nodes are already at {_stage_text(self.stage)}",))
+            return Plan(title, notes=(f"all nodes have already reached {_stage_text(self.stage)}",))
         restarts, folder = self.restart.plan(snapshot), Resource("security", self.restart.folder)
         before = snapshot.states[folder]
         first = f", certificates and a super user named {ADMIN}" if before == {"stage": "off"} else ""

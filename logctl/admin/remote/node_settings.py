@@ -111,14 +111,18 @@ def broker_listener_names(settings: Settings) -> list[str]:
     return [listener.name for listener in listeners_in(settings) if listener.name not in controllers]
 
 
+def all_tls_listeners(settings: Settings) -> list[NodeListener]:
+    """Return the listeners with TLS, with addresses that the node's own machine can connect to."""
+    protocols, listeners = protocols_of(settings), local_listeners(settings)
+    return [listener for listener in listeners if protocols.get(listener.name, listener.name).endswith("SSL")]
+
+
 def tls_listeners(settings: Settings) -> list[NodeListener]:
-    """The listeners that use the node's keystore, with addresses that the node's own machine can connect to."""
-    protocols = protocols_of(settings)
+    """Return the TLS listeners that use the node's keystore."""
     return [
         listener
-        for listener in local_listeners(settings)
-        if protocols.get(listener.name, listener.name).endswith("SSL")
-        and f"listener.name.{listener.name.lower()}.ssl.keystore.location" not in settings
+        for listener in all_tls_listeners(settings)
+        if f"listener.name.{listener.name.lower()}.ssl.keystore.location" not in settings
     ]
 
 

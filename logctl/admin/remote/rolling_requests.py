@@ -14,6 +14,7 @@ from logctl.common.errors import UsageError
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
     from logctl.admin.contexts.session import Session
+    from logctl.admin.remote.expected_change import Subject
     from logctl.admin.remote.services import InventoryNodes
 
 
@@ -51,13 +52,14 @@ class RollingRestart(NamedTuple):
     target: RollingTarget
     rolling: bool = False
     command: tuple[str, ...] = ()
+    expect_new: Subject | None = None
 
     def check(self) -> None:
         if bool(self.target.nodes) == self.rolling:
             raise UsageError("give either the ids of the nodes to restart, or --rolling for all nodes")
         if self.target.ssh and self.target.data is not None:
             raise UsageError(
-                "--data cannot be combined with --ssh or --before",
+                "--data cannot be combined with --ssh, --before or --expect-new",
                 "use --data to restart nodes on this machine, or --ssh to restart remote nodes; "
                 "--before runs a command over SSH before each restart, so it implies --ssh",
             )
@@ -65,9 +67,12 @@ class RollingRestart(NamedTuple):
     def resolve(self, session: Session) -> Operation:
         if not self.target.is_remote(session):
             return self.target.local(session)
+        from logctl.admin.remote.expected_change import expected_changes
         from logctl.admin.remote.services import services_restart
 
-        return services_restart(self.target.remote(session), self.command)
+        nodes = self.target.remote(session)
+        expected = expected_changes(session, nodes.hosts, self.expect_new) if self.expect_new else None
+        return services_restart(nodes, self.command, expected)
 
 
 class EngineSwitch(NamedTuple):

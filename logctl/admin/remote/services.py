@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
@@ -19,6 +19,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.events import last_event, refuse_failure
+from logctl.admin.remote.expected_change import ExpectedChange, verify_change
 from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import machines_of, observe_each
@@ -37,6 +38,7 @@ class RemoteRollingArguments(RollingArguments):
 class RestartServiceArguments(RemoteRollingArguments):
     since: str
     command: list[str]
+    expected: NotRequired[ExpectedChange]
 
 
 def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
@@ -174,19 +176,28 @@ def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: boo
     return [host for host in hosts if host.node_id in facts.members | facts.observers]
 
 
-def services_restart(nodes: InventoryNodes, command: Sequence[str] = ()) -> Operation:
-    """`command` runs on each machine before its restart."""
-    steps = tuple(_restart_step(nodes, host, command) for host in nodes.hosts)
+def services_restart(
+    nodes: InventoryNodes, command: Sequence[str] = (), expected: Mapping[str, ExpectedChange] | None = None
+) -> Operation:
+    """`command` runs on each machine before its restart, and the machine's `expected` change is verified afterwards."""
+    steps = tuple(
+        _restart_step(nodes, host, command, expected[host.name] if expected else None) for host in nodes.hosts
+    )
     title = f"restart {', '.join(host.name for host in nodes.hosts)}"
     return SimpleOperation(SnapshotRequest(None), lambda snapshot: restart_plan(title, steps, nodes.warnings(snapshot)))
 
 
-def _restart_step(nodes: InventoryNodes, host: RemoteHost, command: Sequence[str]) -> Step:
+def _restart_step(
+    nodes: InventoryNodes, host: RemoteHost, command: Sequence[str], expected: ExpectedChange | None
+) -> Step:
     since = nodes.runs[host.name]
     rolling = nodes.arguments(host)
     arguments: RestartServiceArguments = {**rolling, "since": since, "command": list(command)}
     first = f"run `{shlex.join(command)}`{' as root' if host.sudo else ''}, " if command else ""
     sentence = f"{first}restart {nodes.name(host)}, and wait until its replicas are in sync"
+    if expected is not None:
+        arguments["expected"] = expected
+        sentence += f"; check that its {expected['subject']} is new"
     return Step(restart_service.name, sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
 
 
@@ -219,4 +230,7 @@ def _restarting(session: Session, arguments: RestartServiceArguments) -> Running
     name, since = arguments["node"], arguments["since"]
     with machines_of(session) as nodes:
         service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
-        return (yield from rolled(session.cluster, _resource(name, since), service, arguments, session.deadline))
+        outcomes = yield from rolled(session.cluster, _resource(name, since), service, arguments, session.deadline)
+        if "expected" in arguments:
+            verify_change(session, nodes, service.host, arguments["expected"])
+        return outcomes

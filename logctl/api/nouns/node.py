@@ -175,6 +175,7 @@ class NodeCommands(Commands):
         node_timeout: Duration | None = None,
         ssh: bool = False,
         before: Names = OMITTED,
+        expect_new: Literal["certificate", "version"] | None = None,
     ) -> Plan:
         """Restart nodes one at a time, the active controller last, on this machine or over SSH.
 
@@ -192,6 +193,8 @@ class NodeCommands(Commands):
             ssh: Restart nodes only over SSH: fail if the context lists no machines.
             before: Run this command over SSH on each machine before its node restarts. Give the option once for each
                 word of the command.
+            expect_new: Stop at the first node whose certificate, or version, is the same after its restart. Implies
+                --ssh.
         """
         return self._change("node restart", locals())
 
@@ -255,6 +258,7 @@ class NodeCommands(Commands):
         *,
         blocking: bool = False,
         data: File | None = None,
+        at_least: bool = False,
     ) -> Plan:
         """Enable TLS, passwords and ACLs on this machine's running nodes, one stage per rolling restart.
 
@@ -265,6 +269,7 @@ class NodeCommands(Commands):
                 TLS between each other), require (clients without a login are refused).
             blocking: Restart a node even if that makes partitions unavailable for reads or writes.
             data: Data folder of the local nodes, as given to `logctl up`. Default: the connected cluster's data folder.
+            at_least: Leave nodes alone that are at a later security stage.
         """
         return self._change("node secure", locals())
 

@@ -312,7 +312,8 @@ def _on_rehearsed_nodes(kind: ChangeStep) -> ChangeStep:
     """An upgrade, and a restart over SSH, become a restart of the rehearsal's nodes."""
     dropped: tuple[str, ...] = ("data",)
     if kind.noun == "node" and kind.verb in ("restart", "upgrade"):
-        kind, dropped = kind._replace(verb="restart"), ("data", "ssh", "before", "executable", "kafka_home", "previous")
+        kind = kind._replace(verb="restart")
+        dropped = ("data", "ssh", "before", "expect_new", "executable", "kafka_home", "previous")
     return kind._replace(arguments={name: value for name, value in kind.arguments.items() if name not in dropped})
 
 
