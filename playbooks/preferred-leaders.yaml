@@ -11,3 +11,7 @@ steps:
   - name: elect the preferred leaders
     change: partition elect
     with: {preferred: true, everywhere: true}
+  - name: the preferred replicas lead
+    until: partitions.all(p, p.leader == p.replicas[0])
+    deadline: 1m
+    otherwise: some preferred replicas do not lead; run `logctl cluster health` to find stopped brokers and moves

@@ -3,6 +3,7 @@ description: |
   Restart the nodes of other machines one after the other, the active controller last.
 
   The context's inventory must list each node's machine with its node id.
+  A restart that would make partitions unreadable or refuse writes is refused without `-p blocking=true`.
 parameters:
   blocking:
     type: boolean
@@ -20,6 +21,10 @@ steps:
     change: node restart
     with: {rolling: true, ssh: true, blocking: "${blocking}", node_timeout: "${node_timeout}"}
     undo: none
+  - name: every replica is in sync
+    until: cluster.under_replicated == 0 && cluster.offline_partitions == 0
+    deadline: 10m
+    otherwise: some replicas are not back in sync; run `logctl cluster health` for details
   - name: elect the preferred leaders
     change: partition elect
     with: {preferred: true, everywhere: true}

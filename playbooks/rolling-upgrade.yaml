@@ -5,7 +5,10 @@ description: |
   The context's inventory must list each node's machine with its node id. The command in the parameter `install`
   is run on each machine. Nodes from `logctl node install` can take `executable` or `kafka_home` instead: their new
   version is verified, and a rollback restores the previous version.
+  With `install`, the run stops at the first logctl node that keeps the build which all nodes had, as in a repeated
+  run. Apache Kafka reports no patch release, so a warning names each node whose upgrade cannot be verified.
   Feature levels are raised at the end, if a release is given.
+  A restart that would make partitions unreadable or refuse writes is refused without `-p blocking=true`.
 parameters:
   install:
     type: list
@@ -32,9 +35,14 @@ steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
     otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
-  - name: install the new version and restart, one node after the other
+  - name: install, restart and check each node's version
     change: node restart
-    with: {rolling: true, ssh: true, before: "${install}", blocking: "${blocking}", node_timeout: "${node_timeout}"}
+    with:
+      rolling: true
+      before: ${install}
+      expect_new: version
+      blocking: ${blocking}
+      node_timeout: ${node_timeout}
     when: install != null
     undo: none
   - name: upgrade one node after the other
@@ -46,10 +54,18 @@ steps:
       blocking: "${blocking}"
       node_timeout: "${node_timeout}"
     when: install == null
+  - name: every replica is in sync
+    until: cluster.under_replicated == 0 && cluster.offline_partitions == 0
+    deadline: 10m
+    otherwise: some replicas are not back in sync; run `logctl cluster health` for details
   - name: elect the preferred leaders
     change: partition elect
     with: {preferred: true, everywhere: true}
-  - name: raise the feature levels to those of ${release}
+  - name: the nodes of each engine report one version
+    check: >-
+      ['logctl', 'apache'].all(e, size(versions.filter(v, v.engine == e).map(v, v.version).distinct()) <= 1)
+    otherwise: some nodes were not upgraded; `logctl node list -o wide` shows their versions
+  - name: raise the feature levels
     change: cluster feature-upgrade
     with: {release: "${release}"}
     when: release != null

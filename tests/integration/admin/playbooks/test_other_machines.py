@@ -333,7 +333,7 @@ def test_commands_run_on_this_machine_without_an_inventory(shell: PlaybookShell)
     assert "failed on localhost: exit code 3" in done.err
 
 
-@pytest.mark.parametrize("playbook", ["rolling-restart-ssh", "rolling-upgrade", "rotate-tls-certificates"])
+@pytest.mark.parametrize("playbook", ["rolling-restart-ssh", "rolling-upgrade"])
 def test_playbooks_refuse_to_stop_the_only_replica_of_a_partition(
     reaching: PlaybookShell, server: SshServer, playbook: str, name: str
 ) -> None:
@@ -342,6 +342,12 @@ def test_playbooks_refuse_to_stop_the_only_replica_of_a_partition(
     given = () if playbook == "rolling-restart-ssh" else ("-p", "install=false")
     refused = reaching("playbook", "run", playbook, *given, "-C", "here", "-y", code=1)
     assert "would be unavailable for reads and writes" in refused.err
+
+
+def test_nodes_without_tls_are_not_restarted_for_a_certificate(reaching: PlaybookShell, server: SshServer) -> None:
+    server.program("systemctl", "echo MainPID=7")
+    given = "-p", "install=true", "-p", "blocking=true", "-C", "here", "-y"
+    assert "no TLS listener" in reaching("playbook", "run", "rotate-tls-certificates", *given, code=1).err
 
 
 def test_a_node_is_not_restarted_after_its_install_command_failed(reaching: PlaybookShell, server: SshServer) -> None:

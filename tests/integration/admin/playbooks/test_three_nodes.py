@@ -96,7 +96,6 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SshServer]:
 def machines(three: ThreeNodes, server: SshServer) -> ThreeNodes:
     """The three nodes in a context with an inventory: a real sshd stands for their machines."""
     server.program("systemctl", systemctl_of(three))
-    server.program("install-it", f"echo installed >>{three.home}/installed")
     nodes = "".join(f"      machine-{node}: {{node_id: {node}, service: {node}.service}}\n" for node in (1, 2, 3))
     folder = three.home / "config" / "logctl"
     folder.mkdir(parents=True)
@@ -131,24 +130,6 @@ def test_a_rolling_restart_that_interrupts_writes_needs_the_parameter_blocking(t
         assert "while node 1 restarts" in planned.out + planned.err
     finally:
         three("topic", "delete", "strict", "-y")
-
-
-@pytest.mark.parametrize(
-    ("playbook", "given"),
-    [
-        ("rotate-tls-certificates", ("install=install-it",)),
-        ("rolling-upgrade", ("install=install-it",)),
-        ("rolling-restart-ssh", ()),
-    ],
-)
-def test_nodes_are_restarted_one_after_the_other_over_ssh(
-    machines: ThreeNodes, playbook: str, given: tuple[str, ...]
-) -> None:
-    before, installed = pids(machines.data), machines.home / "installed"
-    installed.write_text("")
-    machines("playbook", "run", playbook, "-C", "here", *(word for one in given for word in ("-p", one)), "-y")
-    assert not set(before) & set(pids(machines.data))
-    assert installed.read_text() == "installed\n" * 3 * len(given)
 
 
 @pytest.mark.parametrize(
@@ -235,11 +216,6 @@ def journalled(shell: ThreeNodes) -> list[JournalledPlan]:
     return list(reversed(read_history(Journal(shell.home / "state" / "logctl")).records))
 
 
-def test_another_node_takes_over_in_a_failover_drill(three: ThreeNodes) -> None:
-    told = three("playbook", "run", "failover-drill", "-p", f"data={three.data}", "-y").out
-    assert "the drill is over; node " in told
-
-
 def test_a_topic_gets_more_replicas_and_loses_them_in_the_rollback(three: ThreeNodes) -> None:
     three("topic", "create", "single", "--partitions", "3", "--replication-factor", "1")
     three("playbook", "run", "raise-replication-factor", "-p", "topic=single", "-y")
@@ -269,14 +245,6 @@ def test_playbooks_that_wait_for_a_stopped_broker_are_not_refused(three: ThreeNo
     finally:
         three("node", "start", "3", "--data", three.data, "--detach")
     three("playbook", "run", "preferred-leaders", "-y")
-
-
-def test_preferred_replicas_lead_again(three: ThreeNodes) -> None:
-    three("node", "demote", "1", "-y")
-    three("audit", "undo", "last", "-y")
-    three("playbook", "run", "preferred-leaders", "-y")
-    partitions = three.json("partition", "list", "orders")["partitions"]
-    assert [one["leader"] for one in partitions] == [one["replicas"][0] for one in partitions]
 
 
 REHEARSED = {

@@ -1,12 +1,8 @@
 import pytest
 from support.untidy.contents import contents_kept
+from support.untidy.restarts import misplaced_leaders
 
 pytestmark = pytest.mark.judges("preferred-leaders")
-
-
-def misplaced_leaders(cluster):
-    cluster.settle()
-    return [name for name, partition in cluster.partitions().items() if partition.leader != partition.replicas[0]]
 
 
 def test_preferred_replicas_lead_again_after_a_restart(untidy):

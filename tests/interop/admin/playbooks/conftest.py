@@ -1,3 +1,0 @@
-from support.fixtures.playbooks import ground, name, shell
-
-__all__ = ["ground", "name", "shell"]
