@@ -20,6 +20,7 @@ from logctl.local import local_nodes, start_options
 MAX_NODES = 6
 _SETTINGS = QUICK | {
     "auto.create.topics.enable": "false",
+    "delegation.token.secret.key": "key of the untidy cluster",
     "offsets.topic.num.partitions": "3",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "10000",
     "broker.heartbeat.interval.ms": "500",
@@ -122,7 +123,7 @@ class UntidyNodes:
             plugin_class_path()
             self.env |= quick_environment()
             self.run("down", "--data", self.data)
-            self.run("up", "--engine", "apache", "--heap", HEAP, *self._detached)
+            self.run("up", "--engine", "apache", "--heap", HEAP, "--unset", "log.flush.policy", *self._detached)
 
     @property
     def _detached(self):
