@@ -19,6 +19,7 @@ from random import randrange
 from secrets import token_hex
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.acls.acls import Grant
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
@@ -48,6 +49,7 @@ from logctl.local.lifecycle import bring_up, parent_pipe
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartChoice
 from logctl.local.start_options import StartOptions
+from logctl.sandbox.rehearsal.access import copied_access
 from logctl.sandbox.rehearsal.keeper import NODES
 from logctl.sandbox.rehearsal.machines import RehearsedMachines, known_hosts_of
 from logctl.tier.names import SWITCH_SETTING, URL_SETTING
@@ -139,6 +141,7 @@ def rehearsed(session: Session, reporter: Reporter) -> Iterator[RehearsedCluster
             f"`logctl playbook rehearse` can have at most {LARGEST} nodes",
             "run `logctl playbook plan` to preview the playbook's steps without a rehearsal",
         )
+    access, rules = copied_access(session)
     hosts = known_hosts_of(session.context)
     before = dict(os.environ)
     with _passing_folder() as folder:
@@ -146,10 +149,12 @@ def rehearsed(session: Session, reporter: Reporter) -> Iterator[RehearsedCluster
         os.environ.update({**user_folders(folder), "LOGCTL_DATA": str(data)})
         try:
             with parent_pipe(detach=False) as reading:
-                addresses = _start(data, brokers, reading, _own_store(session, seen, folder), reporter)
+                addresses = _start(data, brokers, reading, access | _own_store(session, seen, folder), reporter)
                 with open_session(ClusterTarget(addresses, is_temporary=True), session.timeout_s) as inner:
                     _create_topics(inner, seen, reporter)
                     _create_users(inner, session, reporter)
+                    if rules:
+                        _carry_out(inner, Grant(rules))
                     cluster = RehearsedCluster(inner, data, RehearsedMachines(hosts, data, reporter), reporter)
                     for node_id in sorted(brokers.keys() - seen.brokers.keys()):
                         cluster.stop(node_id)
@@ -190,7 +195,7 @@ def _start(
     folder: Path,
     brokers: Mapping[int, _CopiedBroker],
     reading: int | None,
-    store: Mapping[str, str],
+    settings: Mapping[str, str],
     reporter: Reporter,
 ) -> str:
     """Start a node for each broker; answers their addresses."""
@@ -203,7 +208,7 @@ def _start(
     members = [one if brokers[one.node_id].votes else one._replace(votes=False, directory_id="") for one in members]
     layout = layout._replace(members=tuple(members))
     racks = {node_id: {"broker.rack": broker.rack} for node_id, broker in brokers.items() if broker.rack}
-    chosen = StartChoice(StartOptions(settings={**SETTINGS, **store}, of_nodes=racks))
+    chosen = StartChoice(StartOptions(settings={**SETTINGS, **settings}, of_nodes=racks))
     bring_up(format_new_cluster(folder, layout, chosen), "text", _START_TIMEOUT_S, reading, reporter)
     return ",".join(f"127.0.0.1:{member.port}" for member in layout.members)
 
