@@ -115,8 +115,10 @@ def _belongings(
         if user is not None and f"User:{user}" in principals:
             belongings.setdefault(f"User:{user}", []).append(_Belonging("quota", str(quota.subject), _unset(quota)))
     if not cluster.client.is_anonymous:  # brokers refuse token requests without a login
+        expiries = (step.arguments for step in plan.steps if step.action == "token.expire")
+        expired = {expiry["token_id"] for expiry in expiries if expiry["period_ms"] < 0}
         for token in read("delegation tokens", lambda: list(list_tokens(cluster, deadline).values())):
-            if token.owner in principals:
+            if token.owner in principals and token.token_id not in expired:
                 removal = f"logctl token expire {token.token_id}"
                 belongings.setdefault(token.owner, []).append(_Belonging("token", token.token_id, removal))
     return belongings

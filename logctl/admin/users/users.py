@@ -317,8 +317,10 @@ def _password_effects(arguments: PasswordArguments, context: StepContext) -> Ite
     if (before := context.before.get(user, {})) is None:
         return
     yield Effect(resource=user)
-    if any(map(before.get("mechanisms", {}).get, (arguments["mechanism"], *arguments.get("further_mechanisms", ())))):
-        yield Effect(Risk.DISRUPTIVE, f"clients that use the old password of {user} fail when they next connect")
+    mechanisms = (arguments["mechanism"], *arguments.get("further_mechanisms", ()))
+    if replaced := " or ".join(filter(before.get("mechanisms", {}).get, mechanisms)):
+        clients = f"clients that use the old password of {user} with {replaced}"
+        yield Effect(Risk.DISRUPTIVE, f"{clients} fail when they next connect")
 
 
 @action("user.set", _password_effects, apis=("AlterUserScramCredentials",), words="set a password", harms_clients=True)

@@ -31,7 +31,7 @@ _HINTS: Final = {
     errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: (
         "to create a delegation token for another owner, get an ACL that allows create-tokens on that user"
     ),
-    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the delegation token's owner, requester or renewer",
+    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the delegation token's owner or renewer",
     errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new delegation token",
 }
 
