@@ -53,6 +53,8 @@ def test_a_report_runs_read_only_without_a_confirmation(node):
     with dashboard(node.address, "playbooks", size=(80, 24), read_only=True) as dash:
         dash.wait_for("add-broker-and-rebalance")
         dash.burst("/", *"weekly", "enter", "enter")
+        dash.wait_for("Fail on")
+        dash.press("enter")
         screen = dash.wait_for("weekly-health-report: done")
         assert "Broker 1: leads" in screen
         assert "each topic" not in screen

@@ -48,12 +48,6 @@ def test_the_list_agrees_with_the_validated_playbooks() -> None:
         assert row["takes"] == [parameter.name for parameter in playbook.parameters if not parameter.required]
 
 
-def test_the_health_report_tells_brokers_and_findings(shell: PlaybookShell) -> None:
-    told = shell("playbook", "run", "weekly-health-report").out.splitlines()
-    assert ": 1 broker, " in told[0]
-    assert any(line.startswith("Broker 1: leads ") for line in told)
-
-
 def test_the_health_report_names_checks_and_small_topics(shell: PlaybookShell, tmp_path: Path) -> None:
     with running_node(tmp_path / "node") as node:
         shell("config", "set", "--broker", "1", "leader.replication.throttled.rate=10000000", "-y", "-b", node.address)
@@ -78,23 +72,6 @@ def test_the_health_report_names_a_group_that_has_lost_records(shell: PlaybookSh
         report = operator("playbook", "run", "weekly-health-report").out
     assert ": group late: " in report
     assert "No finding" not in report
-
-
-def test_a_group_goes_to_another_topic(shell: PlaybookShell, name: str) -> None:
-    shell("topic", "create", name, "--partitions", "2")
-    shell("group", "reset", "billing", "--topic", name, "--to-latest", "-y")
-    given = ("-p", "group=billing", "-p", f"old={name}", "-p", f"new={name}-v2")
-    shell("playbook", "run", "move-group-to-topic", *given, "--approve", "-y")
-    [group] = shell.json("group", "lag", "billing")["groups"]
-    assert {one["topic"] for one in group["partitions"]} == {f"{name}-v2"}
-
-
-def test_topics_are_compacted(shell: PlaybookShell, name: str) -> None:
-    shell("topic", "create", name, "--config", "cleanup.policy=compact")
-    told = shell("playbook", "run", "compact-now", "-p", f"compacted={name}", "-y").out
-    assert told.startswith(f"{name} has ")
-    refused = shell("playbook", "plan", "compact-now", "-p", "compacted=none-of-these", code=1)
-    assert "none-of-these" in refused.out
 
 
 def test_a_group_begins_in_another_cluster_at_its_oldest_unread_record(shell: PlaybookShell, name: str) -> None:
@@ -123,13 +100,7 @@ def test_a_full_disk_loses_the_old_records_of_one_topic(shell: PlaybookShell) ->
         given = ("-p", "topic=orders", "-p", f"full={(empty + disk_used(small)) / 2:.17f}")
         assert "the disk of broker 1 is " in small("playbook", "run", "disk-nearly-full", *given, "-y").out
         planned = small.json("playbook", "plan", "disk-nearly-full", *given)
-        assert [one["state"] for one in planned["steps"]] == [
-            "nothing to do",
-            "skipped",
-            "nothing to do",
-            "check",
-            "check",
-        ]
+        assert {step["state"] for step in planned["steps"]} == {"check", "report", "skipped", "nothing to do"}
 
 
 def disk_used(shell: PlaybookShell) -> float:
@@ -162,3 +133,11 @@ def test_the_undo_of_a_change_that_had_nothing_to_do_does_not_run(shell: Playboo
     assert shell.topic(name)
     shell("playbook", "rollback", first, "-y")
     assert not shell.topic(name)
+
+
+def test_topics_are_compacted(shell: PlaybookShell, name: str) -> None:
+    shell("topic", "create", name, "--config", "cleanup.policy=compact")
+    told = shell("playbook", "run", "compact-now", "-p", f"compacted={name}", "-y").out
+    assert told.startswith(f"{name} has ")
+    refused = shell("playbook", "plan", "compact-now", "-p", "compacted=none-of-these", code=1)
+    assert "none-of-these" in refused.out

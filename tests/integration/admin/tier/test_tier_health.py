@@ -73,10 +73,10 @@ def test_sizes_health_and_facts_read_no_tiers_of_a_cluster_without_a_store(tmp_p
     monkeypatch.delattr("logctl.admin.tier.status_view.tier_status")
     with running_node(tmp_path) as node:
         for command in (
-            "topic create plain", "topic size", "cluster health --full 100",
-            "playbook plan disk-nearly-full -p topic=plain -p full=0.000000001",
+            "topic create plain", "record produce plain", "topic size", "cluster health --full 100",
+            "playbook plan disk-nearly-full -p topic=plain -p keep=1ms -p full=0.000000001",
         ):  # fmt: skip
-            done = run_command(*command.split(), "-b", node.address)
+            done = run_command(*command.split(), "-b", node.address, stdin=b"record\n")
             assert done.code == 0, done.err
 
 
@@ -110,13 +110,14 @@ def test_the_playbook_lowers_only_the_local_retention(logctl, address, tmp_path)
     shown = run_command("playbook", "show", "disk-nearly-full").out
     (playbook := tmp_path / "full.yaml").write_text(shown.partition("  - name: the disks have room")[0])
     assert "destructive" not in logctl("playbook", "plan", str(playbook), "-p", "topic=kept", *ALWAYS_FULL).out
+    for keep in ("keep=1h", "keep=30d"):
+        run = logctl("playbook", "run", str(playbook), "-p", "topic=kept", "-p", keep, *ALWAYS_FULL, "-y")
+        [tier] = logctl("tier", "status", "kept", "-o", "json").json["tiers"]
+        assert (run.code, tier["local_retention_ms"], tier["retention_ms"]) == (0, 3_600_000, 604_800_000)
     run = logctl("playbook", "run", str(playbook), "-p", "topic=kept", "-p", "keep=1ms", *ALWAYS_FULL, "-y")
     assert run.code == 0, run.err
     wait_until_remote(address, "kept", 80)
     assert read_values(address, "kept") == values
-    run = logctl("playbook", "run", str(playbook), "-p", "topic=kept", "-p", "keep=30d", *ALWAYS_FULL, "-y")
-    [tier] = logctl("tier", "status", "kept", "-o", "json").json["tiers"]
-    assert (run.code, tier["local_retention_ms"], tier["retention_ms"]) == (0, 1, 604_800_000)
 
 
 def test_failing_uploads_degrade_the_cluster_and_stop_the_playbook(logctl, address, bucket):
