@@ -241,7 +241,8 @@ def test_playbooks_that_wait_for_a_stopped_broker_are_not_refused(three: ThreeNo
     try:
         wait_until(lambda: 3 in three.fenced_brokers(), "the cluster to notice")
         for playbook in (("preferred-leaders",), ("add-broker-and-rebalance", "-p", "node=3")):
-            assert three.json("playbook", "plan", *playbook)["steps"][-1]["state"] == "planned when it is reached"
+            states = [step["state"] for step in three.json("playbook", "plan", *playbook)["steps"]]
+            assert [state for state in states if state != "check"][-1] == "planned when it is reached"
     finally:
         three("node", "start", "3", "--data", three.data, "--detach")
     three("playbook", "run", "preferred-leaders", "-y")
