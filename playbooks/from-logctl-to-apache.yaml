@@ -5,6 +5,7 @@ description: |
   Nothing is converted: address, topics, offsets and groups stay. `logctl playbook rollback last` gives the data back to
   a logctl node. If Apache Kafka does not start, rollback is automatic. The machine needs Java 17; Maven fetches Apache
   Kafka, unless `options` name an unpacked distribution. A node that runs Apache Kafka already is left alone.
+  Remove each setting that only logctl has, as with `-p options=--unset,log.flush.policy`.
 parameters:
   host: {type: text, description: The name of the node's machine in the context's inventory., default: localhost}
   data: {type: text, description: The data folder of the node; by default the login user's data folder., default: null}

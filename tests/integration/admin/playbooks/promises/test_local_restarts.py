@@ -115,8 +115,8 @@ def test_apache_kafka_takes_over_the_data_and_gives_the_data_back(new_untidy):
         return local_nodes.running_in(cluster.data)[0].engine
 
     with contents_kept(cluster), cluster.live_clients(producer={"enable.idempotence": False}):
-        assert engine_after("--heap,8m", code=1) == "logctl"
-        assert engine_after("--heap,256m") == "apache"
+        assert engine_after("--heap,256m", code=1) == "logctl"  # Apache Kafka has no log.flush.policy
+        assert engine_after("--heap,256m,--unset,log.flush.policy") == "apache"
         cluster.run("playbook", "rollback", "last", "-y")
         assert local_nodes.running_in(cluster.data)[0].engine == "logctl"
         assert engine_after("--heap,256m") == "apache"
