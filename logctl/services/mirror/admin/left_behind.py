@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import now_ms
-from logctl.client.names import or_near
+from logctl.client.names import JOURNAL_TOPIC, STATE_TOPIC, or_near
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import matches
 from logctl.common.system import shell_words
@@ -69,7 +69,11 @@ def chosen_items(account: SourceAccount, labels: Iterable[str]) -> set[ItemKey]:
             keys = [named.key] if _can_be_left(named) else []
         else:
             keys = [item.key for item in candidates if item.kind is kind and matches(item.name, (name,))]
-        if not keys:
+        # Release 0.6 required --leave for the shared journal.
+        is_journal = kind is AccountKind.TOPIC and any(
+            matches(topic, (name,)) for topic in (JOURNAL_TOPIC, STATE_TOPIC)
+        )
+        if not keys and not (is_journal and name.startswith("_")):
             outstanding = (item for item in items.values() if item.kind is kind and item.is_outstanding)
             named = named or next((item for item in outstanding if matches(item.name, (name,))), None)
             raise _nothing_to_leave(kind, name, named, [item.name for item in candidates if item.kind is kind])

@@ -39,7 +39,7 @@ class AccountReason(StrEnum):
     OTHER_MIRROR = "other_mirror"
 
     INTERNAL = "internal"
-    """Kafka's own topics, and the topics and groups of logctl's mirrors."""
+    """Kafka's own topics, the shared journal, and the topics and groups of logctl's mirrors."""
     SERVICE_TOPIC = "service_topic"
     LOOP = "loop"
     """The topic's records came from the target."""

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from logctl.client.admin.group_kinds import SHARE
+from logctl.client.names import JOURNAL_TOPIC, STATE_TOPIC
 from logctl.client.positions import TopicPartition
 from logctl.common.patterns import matches
 from logctl.services.mirror.model.account import (
@@ -126,7 +127,8 @@ def group_rule(definition: MirrorDefinition, group: str) -> str | None:
 def topic_item(definition: MirrorDefinition, name: str, holds: bool | None, coverage: MirrorCoverage) -> AccountItem:
     item = AccountItem(AccountKind.TOPIC, name, holds_data=holds, holds_schemas=name in coverage.registry_topics)
     reason, sentence = coverage.uncopied.get(name, (None, ""))
-    if is_never_copied(name) or reason is AccountReason.INTERNAL:
+    is_journal = name in (JOURNAL_TOPIC, STATE_TOPIC) and reason is AccountReason.SERVICE_TOPIC
+    if is_never_copied(name) or is_journal or reason is AccountReason.INTERNAL:
         return item._replace(reason=AccountReason.INTERNAL, is_selected=False)
     if rule := topic_rule(definition, name):
         return item._replace(reason=AccountReason.RULE, detail=rule, is_selected=False)
