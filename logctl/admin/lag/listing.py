@@ -32,7 +32,7 @@ from logctl.admin.lag.words import (
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, frequency, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import count_text, duration_text, rate_count_text
+from logctl.admin.listings.units import count_text, duration_text, rate_count_text, time_text
 from logctl.admin.listings.wording import counted
 
 if TYPE_CHECKING:
@@ -91,6 +91,9 @@ class LaggingGroup(TypedDict):
     ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
     time_lag_is_estimate: Annotated[bool, "whether that age is estimated from a partition's earlier end offsets"]
+    oldest_unread_time: Annotated[
+        str | None, "that record's exact timestamp, as ISO 8601 in UTC; null: nothing is unread, or the time is unknown"
+    ]
     time_lag_is_minimum: Annotated[bool, "whether the group may have an older unread record than that"]
     commit_rate: float | None
     produce_rate: float | None
@@ -271,6 +274,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
         "total_uncommitted_lag": None if total is None else total + lag.held_back,
         "time_lag_ms": waited_ms if is_wait_longer else age_ms,
         "time_lag_is_estimate": is_wait_longer or (has_all_ages and _is_oldest_estimated(lag.partitions)),
+        "oldest_unread_time": _oldest_unread_time(lag.partitions),
         "time_lag_is_minimum": bool(unmeasured) or any(entry.share.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
@@ -381,6 +385,15 @@ def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int)
         "host": member.host if member else None,
         "share": partition_figures(entry) if entry.is_shared else None,
     }
+
+
+def _oldest_unread_time(partitions: Sequence[PartitionLag]) -> str | None:
+    """Return the time to which the group can be reset without skipping a record. The first unread record of every
+    partition must have been fetched."""
+    unread = [entry for entry in partitions if entry.lag or entry.held_back or entry.is_unmeasured]
+    exact = (entry for entry in unread if not entry.is_age_estimated and entry.share.front_until is None)
+    times_ms = [entry.oldest_ms for entry in exact if entry.oldest_ms is not None]
+    return time_text(min(times_ms)) if unread and len(times_ms) == len(unread) else None
 
 
 def _time_lag_ms(entry: PartitionLag, now_ms: int) -> int | None:
