@@ -29,7 +29,10 @@ __all__ = ["Adoption", "Change", "Operation", "Plan", "Risk", "Step", "Undo", "U
 
 
 RESTORE_THROTTLES: Final = "throttles.restore"
-"""The action of a step that cleans up after those before it: it is due again when one of these is."""
+LOWER_MIN_ISR: Final = "min-isr.lower"
+RESTORE_MIN_ISR: Final = "min-isr.restore"
+CLEANING_UP: Final = (RESTORE_THROTTLES, RESTORE_MIN_ISR)
+"""The actions of steps that clean up after earlier steps, and so are due again whenever an earlier step is."""
 IMPLIED: Final = "implied"
 """In the arguments of a step: the command did not ask for the step, and its resources end as they began. The output
 for programs leaves them out of `changes`."""

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.automatic_rates import is_automatic_setting
 from logctl.admin.changes.config_values import Types, same_value
-from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
+from logctl.admin.changes.operation import CLEANING_UP, LOWER_MIN_ISR, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State
 from logctl.client.admin.configs import HIDDEN, Entity
@@ -162,7 +162,7 @@ def standings(plan: Plan, snapshot: Snapshot, applied: Collection[Resource] = ()
     moved = []
     for change in plan.changes:
         snapshot.raise_failure(change.resource.name)
-        seen = state_of(snapshot, change.resource)
+        seen = _without_lowered_minimum(plan, change.resource, state_of(snapshot, change.resource))
         states[change.resource] = standing_of(change, seen, snapshot.types)
         if states[change.resource] is ChangeState.MOVED:
             left = change.after if change.resource in applied and BY_STEP not in (change.after or {}) else None
@@ -170,6 +170,16 @@ def standings(plan: Plan, snapshot: Snapshot, applied: Collection[Resource] = ()
     if moved:
         raise stale(moved, snapshot.types)
     return states
+
+
+def _without_lowered_minimum(plan: Plan, resource: Resource, seen: State) -> State:
+    """Return a topic's state with the min.insync.replicas that the plan restores after its moves."""
+    if resource.kind != "topic" or not seen or not (minimum := (seen.get("configs") or {}).get("min.insync.replicas")):
+        return seen
+    for step in (step for step in plan.steps if step.action == LOWER_MIN_ISR):
+        if (lowering := step.arguments["topics"].get(resource.name)) and lowering["lowered"] == minimum:
+            return {**seen, "configs": {**seen["configs"], "min.insync.replicas": lowering["own"]}}
+    return seen
 
 
 def ended_meanwhile(plan: Plan, snapshot: Snapshot) -> dict[Resource, str]:
@@ -247,6 +257,8 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot, begun: Collec
     def is_open(index: int) -> bool:
         if _has_added_partitions(plan.steps[index], snapshot):  # only the groups' offsets may be left
             return index in begun and index not in known and "start_groups" in plan.steps[index].arguments
+        if plan.steps[index].action == LOWER_MIN_ISR:  # a failed run has restored the setting
+            return any(is_open(number) for number, step in enumerate(plan.steps) if step.action == "replicas.move")
         resources = about(plan, plan.steps[index])
         if any(states.get(resource) is ChangeState.OPEN for resource in resources):
             return True
@@ -255,7 +267,7 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot, begun: Collec
 
     steps: list[int] = []
     for index, step in enumerate(plan.steps):
-        if is_open(index) or (steps and step.action == RESTORE_THROTTLES):
+        if is_open(index) or (steps and step.action in CLEANING_UP):
             steps.append(index)
     unsettled = {resource for index in steps for resource in about(plan, plan.steps[index])}
     settled = {

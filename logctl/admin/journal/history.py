@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
-from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
+from logctl.admin.changes.operation import CLEANING_UP, Plan
 from logctl.admin.changes.plan_files import plan_from, state_file_owners
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.journal.journal import Journal
@@ -95,7 +95,7 @@ class JournalledPlan:
         destructive steps first."""
         if not (self.is_of_state_files and (steps := self.document["steps"])):
             return self.title
-        steps = [step for step in steps if not step["action"].startswith("throttles.")] or steps
+        steps = [step for step in steps if not step["action"].startswith(("throttles.", "min-isr."))] or steps
         sentences = [step["sentence"] for step in sorted(steps, key=lambda step: step["risk"] != "destructive")]
         if len(work := join_names(sentences)) > _STEPS_WIDTH:
             first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
@@ -214,7 +214,7 @@ class JournalledPlan:
         self.steps[number] = StepRecord("begun")
         self.restored.clear()
         for later in [index for index in self.steps if index > number] if self.resumed_by else ():
-            if self.document["steps"][later]["action"] == RESTORE_THROTTLES:
+            if self.document["steps"][later]["action"] in CLEANING_UP:
                 del self.steps[later]
 
     def _on_outcome(self, entry: Mapping[str, Any]) -> None:

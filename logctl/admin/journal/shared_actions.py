@@ -30,7 +30,7 @@ AUTHOR_SAVES: Final = "author_saves"
 ENTITY_KINDS: Final = ("topic", "broker", "all", "broker-logger", "client-metrics", "group")
 OBSERVED_KINDS: Final = (
     "acl", "compaction", "group", "log", "member", "move", "open-transaction", "partition", "quota", "replica-dir",
-    "replicas", "throttles", "transaction", "user",
+    "min-isr", "replicas", "throttles", "transaction", "user",
 )  # fmt: skip
 """The kinds that these actions change. Their observers ask only the cluster."""
 
@@ -69,6 +69,10 @@ _CLAIM: Final = satisfying(
         adapts=FLAG,
         plan_id=matching(r"([0-9a-z]{10})?"),
     ),
+)
+_MINIMUM: Final = matching(r"[1-9]\d{0,9}")
+_MINIMUMS: Final = object_of(
+    {"topics": mapping_of(TOPIC, object_of({"own": nullable(_MINIMUM), "lowered": _MINIMUM}))}, implied=FLAG
 )
 _CLEANER_SETTINGS: Final = mapping_of(
     TOPIC, object_of({"min.cleanable.dirty.ratio": nullable(matching(r"[\d.eE+-]{1,30}")), "segment.ms": _LONG})
@@ -126,6 +130,8 @@ SHARED_ARGUMENTS: Final[Mapping[str, Shape]] = {
     "replica-dir.move": object_of({"broker": INT32, "replicas": list_of(row_of(TOPIC, INT32, NAME), 1)}),
     "throttles.set": object_of({"claim": _CLAIM, "replaces": FLAG}, implied=FLAG),
     "throttles.restore": object_of({"claim": _CLAIM}, implied=FLAG),
+    "min-isr.lower": _MINIMUMS,
+    "min-isr.restore": _MINIMUMS,
     "group.set_offsets": object_of(
         {"group": NAME, "offsets": list_of(row_of(TOPIC, INT32, nullable(integer(-1))))},
         remove_members=FLAG,

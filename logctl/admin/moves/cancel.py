@@ -23,6 +23,7 @@ from logctl.admin.moves.leftovers import (
     claims_ending_with,
     claims_in,
     foreign_throttle_warnings,
+    minimum_restoration,
     restoration,
 )
 from logctl.admin.moves.limits import check_gates
@@ -69,7 +70,8 @@ class CancelMoves(NamedTuple):
         changes = tuple(Change(_move(one), dict(moving[place_text(one.place)]), None) for one in chosen)
         cancelled = Plan("", changes, (_step(chosen, self.allowed),) if chosen else (), warnings=warnings)
         title = f"cancel {counted(len(chosen), 'reassignment')}"
-        plan = merge_plans(title, (cancelled, self._restoration(snapshot, chosen)))
+        minimums = Plan("") if self.keeps_throttles else minimum_restoration(snapshot, (one.place for one in chosen))
+        plan = merge_plans(title, (cancelled, minimums, self._restoration(snapshot, chosen)))
         if not plan.steps:
             return plan._replace(notes=("no selected partition is being reassigned",))
         named = [

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, note, notes_only
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import LOWER_MIN_ISR, Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
@@ -55,7 +55,10 @@ def moved_replica_consequences(plan: Plan, session: Session) -> Iterator[Consequ
     steps = [step.arguments for step in plan.steps if step.action == "replicas.move"]
     stated = {topic for arguments in steps for topic in arguments.get("factor_topics", ())}
     yield from placement_consequences([*moves.values()], with_min_isr(snapshot, plan), stated)
-    yield from blocked_writes([*moves.values()], facts.min_isr)
+    lowered = {topic for step in plan.steps if step.action == LOWER_MIN_ISR for topic in step.arguments["topics"]}
+    final = facts_of(with_min_isr(snapshot, plan)).min_isr  # a plan sets a lower minimum before its moves
+    during = {topic: min(count, final[topic]) for topic, count in facts.min_isr.items() if topic not in lowered}
+    yield from blocked_writes([*moves.values()], during)
     waves = [[moves[place] for place in targets_in(arguments) if place in moves] for arguments in steps]
     unsized = {place for place in moves.keys() & present.keys() if place not in facts.sizes}
     throttle = steps[0].get("throttle")

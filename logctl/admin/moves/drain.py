@@ -16,8 +16,9 @@ from logctl.admin.changes.hidden_topics import hidden_text
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.admin.moves.held import held_by, summary
+from logctl.admin.moves.held import held_by, offline_advice, offline_sentence, summary
 from logctl.admin.moves.schedule import with_wave_arguments
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.deadline import Backoff
 from logctl.common.errors import Declined
 
@@ -70,6 +71,10 @@ def check_drained(plan: Plan, session: Session) -> Iterator[Remains]:
         backoff.pause(patience)
         snapshot = observe(session, ALL_REPLICAS)
     for broker in brokers:
-        if replicas := replicas_on(broker, snapshot):
+        if lost := [held for held in held_by(broker, snapshot) if held.partition.leader is None]:
+            message = f"broker {broker} is not empty, because {offline_sentence(lost)}"
+            names = [place_text(held.place) for held in lost]
+            yield Remains(warning("not-empty", message, offline_advice(lost), broker=broker, offline=names), True)
+        elif replicas := replicas_on(broker, snapshot):
             advice = f"run `logctl node drain {broker}`; its option --cordon keeps new topics off the broker"
             yield Remains(warning("not-empty", f"broker {broker} still holds {replicas}", advice, broker=broker), True)

@@ -87,14 +87,21 @@ def _other_runs(snapshot: Snapshot, own: Collection[TopicPartition]) -> Iterator
 
 
 def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[ClosedGate]:
-    """Replicas that the moves remove do not count: replacing them is the cure."""
+    """Yield the gates for replicas that are down or behind. Replicas that the moves remove do not count, nor do the
+    offline partitions of a broker that the moves replace."""
     after = {move.place: move.after for move in moves}
     kept = [(one, after.get(one.place, one.target)) for one in partitions]
     if down := sorted({broker for replicas in after.values() for broker in replicas if broker not in running}):
         yield ClosedGate(
             "broker-down", f"brokers in the target replica assignment are down: {first_names(map(str, down))}"
         )
+    leaving = {broker for move in moves for broker in move.removing}
     unmoved = [one for one in partitions if one.place not in after and {*one.target}.difference(running)]
+    unmoved = [
+        one
+        for one in unmoved
+        if one.partition.leader is not None or not leaving.issuperset({*one.target}.difference(running))
+    ]
     if others := sorted({broker for one in unmoved for broker in one.target if broker not in running} - {*down}):
         sentence = f"brokers that hold partitions outside this reassignment are down: {first_names(map(str, others))}"
         yield ClosedGate("broker-down", f"{sentence} ({_names(unmoved)})")
@@ -151,9 +158,17 @@ def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[ClosedGate
 
 
 def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Consequence]:
-    """Yield a warning if partitions refuse writes during their move. A leader needs min.insync.replicas in sync, but at
-    most all replicas, and those that are being added count. So a partition with fewer replicas than the minimum
-    accepts acks=all before its move, but not during it."""
+    """Yield a warning if partitions refuse writes during their move, or may do so; see `lowered_minimum.py`.
+    `min_isr`: the values during the move."""
+    single = (move for move in moves if move.adding and len(move.before) == 1)
+    if unknown := [move for move in single if min_isr.get(move.place[0]) == UNREADABLE]:
+        yield warning(
+            "writes-blocked",
+            f"partitions with one replica may refuse writes with acks=all during their move: {_names(unknown)}",
+            "with DescribeConfigs and AlterConfigs on their topics, logctl keeps such partitions writable",
+            topics=sorted({move.place[0] for move in unknown}),
+            partitions=len(unknown),
+        )
     blocked = [move for move in moves if move.adding and len(move.before) < min_isr.get(move.place[0], 1)]
     if blocked:
         their = "its" if len(blocked) == 1 else "their"
@@ -162,8 +177,7 @@ def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Conseque
             "writes-blocked",
             f"{counted(len(blocked), 'partition')} will refuse writes with acks=all until "
             f"{their} new replicas are in sync",
-            f"to avoid that, first set min.insync.replicas={min(len(move.before) for move in blocked)} on "
-            f"topic{'s' * (len(topics) > 1)} {first_names(topics)}",
+            f"min.insync.replicas is not lowered meanwhile on topic{'s' * (len(topics) > 1)} {first_names(topics)}",
             topics=topics,
             partitions=len(blocked),
         )

@@ -181,6 +181,13 @@ class MoveGoal(NamedTuple):
             return Capacities({})
         return capacities_of(facts_of(snapshot).log_dirs, snapshot.brokers, {*self.drain, *self.replace})
 
+    def offline(self, snapshot: Snapshot) -> list[HeldPartition]:
+        """Return the partitions without a leader on the stopped brokers that are drained or replaced. The plan leaves
+        these partitions out, and repairs the others."""
+        stopped = set(self.emptied).difference(snapshot.brokers)
+        partitions = every_partition(snapshot) if stopped else ()
+        return [one for one in partitions if one.partition.leader is None and stopped & {*one.partition.replicas}]
+
     def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
         """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
         partitions, facts = every_partition(snapshot), facts_of(snapshot)
@@ -202,6 +209,9 @@ class MoveGoal(NamedTuple):
             for one in partitions
             if self.to_brokers or one.place[0] in factors or leaving & {*one.partition.replicas}
         ]
+        lost = {one.place for one in self.offline(snapshot)}
+        if repairable := [one for one in affected if one.place not in lost]:
+            affected, partitions = repairable, [one for one in partitions if one.place not in lost]
         refuse_leaderless(affected)
         pinned = {name for name in selected if matches(name, self.pinned)}
         # While one broker is filled, no other receives replicas, and `node undrain` lifts its cordon in the same plan.

@@ -92,13 +92,26 @@ def every_partition(snapshot: Snapshot) -> list[HeldPartition]:
 
 def refuse_leaderless(held: list[HeldPartition]) -> None:
     """Raises Declined: no replica has the records to copy."""
-    stuck = [place_text(one.place) for one in held if one.partition.leader is None]
-    if stuck:
-        raise Declined(
-            f"{counted(len(stuck), 'partition')} without a leader cannot be copied to other brokers: "
-            f"{first_names(stuck)}",
-            "start the brokers that hold the offline partitions, or delete those partitions' topics if not needed",
-        )
+    if offline := [one for one in held if one.partition.leader is None]:
+        raise Declined(offline_sentence(offline), offline_advice(offline))
+
+
+def offline_sentence(offline: Sequence[HeldPartition]) -> str:
+    names = first_names(place_text(one.place) for one in offline)
+    return f"{counted(len(offline), 'partition')} without a leader cannot be copied to other brokers: {names}"
+
+
+def offline_advice(offline: Sequence[HeldPartition]) -> str:
+    """Return the ways to give partitions a leader again."""
+    ways = ["delete their topics"]
+    if any(len(one.settled) == 1 for one in offline):
+        ways.insert(0, "start those brokers with empty disks")
+    if any(len(one.settled) > 1 for one in offline):
+        ways.insert(0, "elect an out-of-sync replica with `logctl partition elect --unclean`")
+    return (
+        "start the brokers that hold the offline partitions (`logctl partition list --offline`); "
+        f"to give up their records instead, {', or '.join(ways)}"
+    )
 
 
 def summary(held: list[HeldPartition]) -> str:

@@ -1,4 +1,4 @@
-"""Throttles that a plan in the journal has set and not put back, because it runs, was interrupted or has failed.
+"""Settings that a plan in the journal has set and not put back, because it runs, was interrupted or has failed.
 
 The journal alone does not prove that they are still there: they may have been removed by hand, and others set since. So
 a claim counts only while the cluster shows its replicas or its rate. Another machine's claim may be forged: it covers
@@ -7,7 +7,7 @@ only throttles that are set, and the preview shows each rate that it would bring
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -18,6 +18,7 @@ from logctl.admin.journal.cluster_plans import LEASE_ADVICE, cluster_plans
 from logctl.admin.journal.history import DONE, FAILED, JournalledPlan
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.held import first_names
+from logctl.admin.moves.lowered_minimum import OpenLowering, open_lowerings, plan_of, restoring_step
 from logctl.admin.moves.overlap import broker_rates
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import MOVES
@@ -102,11 +103,13 @@ def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleCla
 def observe_claims(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The open claims, and the settings of brokers and topics as they are and as they would be without them."""
     cluster, deadline = session.cluster, session.deadline
-    claims = open_claims(cluster, deadline)
-    seen = ObservedStates({CLAIMS.name: {"claims": claims}}, {})
+    records = cluster_plans(cluster)
+    claims = claims_among(records, cluster, deadline)
+    state = {"claims": claims, "lowerings": open_lowerings(records, cluster, deadline)}
+    seen = ObservedStates({CLAIMS.name: state}, {})
     if UNCLAIMED.name in names:
         settings = throttle_settings(cluster, cluster.brokers, cluster.topic_ids, deadline)
-        seen.states[CLAIMS.name] = {"claims": claims, "settings": settings}
+        seen.states[CLAIMS.name] = {**state, "settings": settings}
         for one in reversed(claims):
             settings = one.claim.restored(settings)
         seen.states[UNCLAIMED.name] = {"settings": settings}
@@ -176,6 +179,22 @@ def restoration(claims: Iterable[OpenClaim]) -> Plan:
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
     return Plan("", tuple(changes), tuple(steps), warnings=tuple(warnings))
+
+
+def minimum_restoration(
+    snapshot: Snapshot, ending: Iterable[TopicPartition] = (), topics: Collection[str] | None = None
+) -> Plan:
+    """Return the plan that restores each min.insync.replicas that a stopped plan has left lowered, unless other
+    partitions of the topic than `ending` are moving. `topics`: restore only these topics."""
+    lowerings: dict[str, OpenLowering] = (snapshot.states.get(CLAIMS) or {}).get("lowerings", {})
+    moving = {topic for topic, _ in set(map(parse_place, snapshot.states.get(MOVES) or {})).difference(ending)}
+    due = {
+        topic: entry
+        for topic, entry in lowerings.items()
+        if not entry.record.running and topic not in moving and (topics is None or topic in topics)
+    }
+    risk = Risk.DISRUPTIVE if any(entry.record.is_foreign for entry in due.values()) else Risk.SAFE
+    return plan_of(restoring_step({topic: entry.lowering for topic, entry in due.items()})._replace(risk=risk))
 
 
 THROTTLE_CLAIMS_KIND: Final = ResourceKind("throttle-claims", observe=observe_claims)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Operation, Plan, Unresolved
+from logctl.admin.changes.operation import Operation, Plan, SimpleOperation, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.listings.wording import counted
 from logctl.admin.moves.continuation import ContinuableMoves
 from logctl.admin.moves.held import chosen_partitions, first_names
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.moves.schedule import resources_for, schedule
+from logctl.admin.moves.schedule import resources_for, schedule, with_wave_arguments
 from logctl.admin.partitions.dashed_names import for_partitions
 from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.positions import by_topic
@@ -52,6 +52,17 @@ class MovePartitions(NamedTuple):
         plan = schedule(targets, snapshot, self.pace).plan(title)
         note = f"{first_names(place_text(one.place) for one in chosen)}: the replicas are already on the target brokers"
         return plan if plan.steps else plan._replace(notes=(note,))
+
+
+def handed_over(moves: MovePartitions) -> Operation:
+    """Return the operation for a command that exits once the moves have begun. Raises UsageError."""
+
+    def plan(snapshot: Snapshot) -> Plan:
+        planned = moves.plan(snapshot)
+        return planned._replace(steps=with_wave_arguments(planned.steps, hands_over=True))
+
+    moves.check()
+    return SimpleOperation(moves.wants(), plan)
 
 
 def move_to_brokers(partitions: tuple[str, ...], to: str | None, pace: MoveLimits) -> Operation | Unresolved:

@@ -13,7 +13,7 @@ from logctl.admin.moves.broker_loads import SMALL_MOVE_NOTE, hidden_notes, is_sm
 from logctl.admin.moves.drain import as_drain, refuse_hidden_replicas
 from logctl.admin.moves.facts import RATES_PERIOD_MS, WRITE_RATES, facts_of, past_rates, with_past_rates
 from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
-from logctl.admin.moves.held import chosen_partitions, refuse_unknown
+from logctl.admin.moves.held import chosen_partitions, offline_sentence, refuse_unknown
 from logctl.admin.moves.journalled import find_reassignment
 from logctl.admin.moves.leftovers import foreign_throttle_warnings
 from logctl.admin.moves.limits import MoveLimits
@@ -77,6 +77,8 @@ class Reassign(NamedTuple):
             lowered = self.goal.capacities(snapshot).warnings
             hidden = hidden_notes(snapshot) if self.goal.by and not self.goal.topics else ()
             plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *lowered, *hidden, *plan.warnings))
+            if lost := self.goal.offline(snapshot):
+                plan = plan._replace(warnings=(offline_sentence(lost), *plan.warnings))
             plan = as_drain(plan, self.goal.emptied)
         if not plan.steps:
             warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"], *found.facts.rate_notes[1:])))

@@ -34,6 +34,7 @@ class MoveArguments(WaveOptions):
     partitions: list[list[Any]]  # [topic, partition, brokers]
     later: NotRequired[list[int]]  # the bytes of later waves: in all, and on the busiest brokers
     request: NotRequired[str]  # see continuation.py
+    hands_over: NotRequired[bool]  # the command does not wait, so no later step could restore a setting
     undoes: NotRequired[str]  # the id of the plan whose moves are taken back
     drains: NotRequired[list[int]]  # the brokers that must be empty at the plan's end
     factor_topics: NotRequired[list[str]]  # the topics whose new replication factor was asked for

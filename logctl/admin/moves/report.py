@@ -20,9 +20,8 @@ from logctl.admin.moves.balance.quotas import Disks, quotas_of
 from logctl.admin.moves.balance.waves import duration_s
 from logctl.admin.moves.broker_loads import brokers_before_after, hidden_notes
 from logctl.admin.moves.facts import DISKS, facts_of, racks_of
-from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.goals import MoveGoal, missed_warnings, unevenness_warnings
-from logctl.admin.moves.held import every_partition, first_names
+from logctl.admin.moves.held import every_partition, first_names, offline_sentence
 from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.outlook import disk_consequences, placement_consequences
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedTopicShare, ListedUnevenTopic
@@ -57,6 +56,7 @@ def report_of(
             *assessed_risks(schedule),
             *hidden_notes(schedule.snapshot),
             *_risks(schedule, planned),
+            *([offline_sentence(lost)] if (lost := goal.offline(schedule.snapshot)) else ()),
             *_uneven_topics(before.gaps, after.gaps, planned),
         ],
         "brokers": brokers_before_after(
@@ -174,9 +174,15 @@ def moves_of_plan(plan: Plan, session: Session, *, is_resumed: bool = False) -> 
 
 
 def assessed_risks(schedule: MoveSchedule) -> list[str]:
-    """Return the risks that the preview of a change shows as consequences."""
-    risks = [consequence.sentence for consequence in blocked_writes(schedule.moves, schedule.facts.min_isr)]
-    copying = {move.place: move for move in schedule.moves if move.adding}
+    """Return the risks that the preview of a change shows as consequences or steps."""
+    risks, copying = list[str](), {move.place: move for move in schedule.moves if move.adding}
+    if short := [
+        place for place, move in copying.items() if len(move.before) < schedule.facts.min_isr.get(place[0], 1)
+    ]:
+        risks.append(
+            "writes with acks=all need a lower min.insync.replicas during the move, which `logctl reassign execute` "
+            f"sets and restores: {first_names(by_topic(short))}"
+        )
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
         risks.append(
             f"the reassignment plan counts partitions without a reported size as empty: {first_names(unsized)}"

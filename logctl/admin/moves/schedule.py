@@ -22,6 +22,7 @@ from logctl.admin.moves.leftovers import (
     claims_ending_with,
     claims_in,
     foreign_throttle_warnings,
+    minimum_restoration,
     present_settings,
     restoration,
     running_elsewhere,
@@ -119,7 +120,8 @@ class MoveSchedule(NamedTuple):
             plan = plan._replace(warnings=(*plan.warnings, *running_elsewhere(others)))
         first = restoration(one for one in others if one.is_left_over)
         last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
-        return merge_plans(title, (first, plan, last))
+        minimums = minimum_restoration(self.snapshot, (move.place for move in self.moves))
+        return merge_plans(title, (first, plan, minimums, last))
 
     def claim(self) -> ThrottleClaim | None:
         """Return the throttle of the moves; None if they copy nothing or are not throttled."""

@@ -16,9 +16,11 @@ from logctl.admin.moves.leftovers import (
     UNCLAIMED,
     claims_in,
     foreign_throttle_warnings,
+    minimum_restoration,
     open_claims,
     restoration,
 )
+from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import ALL_BROKERS, Entity
@@ -64,11 +66,12 @@ class RemoveLeftovers(NamedTuple):
         """There is nothing to be wrong."""
 
     def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))
+        return SnapshotRequest(None, resources=(MOVES, CLAIMS, UNCLAIMED))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         claims = claims_in(snapshot)
-        plan = merge_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)])
+        throttles = restoration(one for one in claims if one.is_left_over)
+        plan = merge_plans(_TITLE, [minimum_restoration(snapshot), throttles])
         in_use = [
             f"reassignment {one.claim.plan_id} is still running, so its throttles are kept"
             for one in claims

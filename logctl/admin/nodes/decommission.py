@@ -30,7 +30,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.drain import ALL_REPLICAS, as_drain, refuse_hidden_replicas, replicas_on
 from logctl.admin.moves.goals import MoveGoal
-from logctl.admin.moves.held import held_by
+from logctl.admin.moves.held import held_by, offline_advice, offline_sentence
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.reassignments import MOVES
@@ -143,6 +143,9 @@ class Decommission(NamedTuple):
                 "add --drain to move the replicas to the remaining brokers first",
             )
         goal = MoveGoal(drain=(self.node_id,)) if mine else None  # without a goal, only leftover throttles are removed
+        if goal and not self.only_drain and (lost := goal.offline(snapshot)):
+            repair = f"`logctl node drain {self.node_id}` repairs any other partitions of the node"
+            raise Declined(offline_sentence(lost), f"{offline_advice(lost)}; {repair}")
         return Reassign(goal, self.pace).plan(snapshot._replace(failures={}))
 
     def _voteless(self, snapshot: Snapshot) -> Plan:

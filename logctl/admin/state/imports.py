@@ -15,7 +15,7 @@ from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, 
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import empty_kind_plan
 from logctl.admin.state.plan import ApplyState, ServiceOperations
-from logctl.admin.state.replication import factor_changes, leftover_throttles
+from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.team.temporary_settings import read_temporary_settings
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.admin.users.users import refuse_unreadable
@@ -82,7 +82,7 @@ class ApplyFiles(NamedTuple):
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
         state = state._replace(moves=moves, set_passwords=self.set_passwords, start_groups=self.start_groups)
         if moves is None:  # a move removes the throttles that earlier moves have left
-            state = state._replace(cleanup=leftover_throttles(session, declared))
+            state = state._replace(cleanup=leftover_settings(session, declared))
         if declared.topics:
             state = state._replace(temporary=read_temporary_settings(session.cluster))
         used = [section.module for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]

@@ -9,15 +9,18 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan, merge_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.lease_wait import wait_for_leases
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.listings.wording import join_names
 from logctl.admin.moves.facts import facts_of
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of, unfinished_reassignments
-from logctl.admin.moves.leftovers import open_claims, restoration, running_elsewhere
+from logctl.admin.moves.leftovers import CLAIMS, minimum_restoration, open_claims, restoration, running_elsewhere
 from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.lowered_minimum import lowerings_in
 from logctl.admin.moves.reassign import Reassign
+from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import throttle_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
@@ -93,7 +96,16 @@ def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> 
     return FactorChanges({topic.name: factors[topic.name] for topic in moved}, limits, snapshot)
 
 
-def leftover_throttles(session: Session, declared: Declared) -> Plan:
+def leftover_settings(session: Session, declared: Declared) -> Plan:
+    """Plan the removal of the temporary settings that moves of declared topics have left."""
+    names, throttles = {topic.name for topic in declared.topics}, _leftover_throttles(session, declared)
+    if not names or names.isdisjoint(lowerings_in(cluster_plans(session.cluster))):
+        return throttles
+    snapshot = observe(session, SnapshotRequest(resources=(MOVES, CLAIMS)))
+    return merge_plans("", [minimum_restoration(snapshot, topics=names), throttles], session.cluster.cluster_id)
+
+
+def _leftover_throttles(session: Session, declared: Declared) -> Plan:
     """Plan the removal of the throttles that a team's moves of declared topics have left, and warn of the others."""
     names, cluster = {topic.name for topic in declared.topics if topic.replication_factor}, session.cluster
     if not names:

@@ -1,4 +1,4 @@
-"""Reviews the steps that move replicas, and the throttles around those steps."""
+"""Reviews the steps that move replicas, and the temporary settings around those steps."""
 
 from __future__ import annotations
 
@@ -22,6 +22,14 @@ from logctl.admin.moves.cancel import CancelArguments, CancelMoves, cancel
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.leader_transfer import with_replicas
 from logctl.admin.moves.log_dir_moves import LogDirArguments, log_dir_plan, move_to_log_dirs
+from logctl.admin.moves.lowered_minimum import (
+    MinimumArguments,
+    lower_minimums,
+    lowering_step,
+    plan_of,
+    restore_minimums,
+    restoring_step,
+)
 from logctl.admin.moves.owned_throttles import (
     ClaimArguments,
     SetThrottlesArguments,
@@ -95,6 +103,17 @@ def review_log_dir_move(arguments: LogDirArguments) -> Operation:
         return merge_plans(title, [log_dir_plan(broker, wanted, now)] if wanted else [], None)
 
     return SimpleOperation(SnapshotRequest(resources=tuple(rows)), plan)
+
+
+@reviews(lower_minimums)
+def review_lowering(arguments: MinimumArguments) -> Operation:
+    return ReadyPlan(merge_plans("lower min.insync.replicas", [plan_of(lowering_step(arguments["topics"]))]))
+
+
+@reviews(restore_minimums)
+def review_restored_minimums(arguments: MinimumArguments) -> Operation:
+    step = restoring_step(arguments["topics"])._replace(risk=Risk.DISRUPTIVE)
+    return ReadyPlan(merge_plans("restore min.insync.replicas", [plan_of(step)]))
 
 
 @reviews(set_throttles)

@@ -1,4 +1,4 @@
-"""Distinguishes an operator's topic settings from those that a compaction trigger or a trim sets for a while."""
+"""Distinguishes an operator's topic settings from those that a compaction trigger, trim or move sets for a while."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from logctl.admin.compaction.cleaner_settings import (
 )
 from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.history import JournalledPlan
+from logctl.admin.moves.lowered_minimum import SETTING, lowerings_in
 from logctl.admin.topics.trim_policy import open_trims
 from logctl.client.routing import Cluster
 from logctl.wire.primitives import uuid_text
@@ -40,21 +41,24 @@ class Replaced(NamedTuple):
 
 
 class TemporarySettings:
-    """The triggers and trims among these plans. `triggers_by_settings`: the cluster has no request for compaction."""
+    """The temporary settings of these plans. `triggers_by_settings`: the cluster has no request for compaction."""
 
     def __init__(self, records: Sequence[JournalledPlan] = (), *, triggers_by_settings: bool = False) -> None:
         self._triggers, self._trims = triggers_in(records), open_trims(records)
+        self._lowerings = lowerings_in(records)
         self._triggers_by_settings = triggers_by_settings
 
     @property
     def topics(self) -> set[str]:
         """The topics for which the plans have earlier values."""
-        return {*self._triggers, *(topic for topic, _ in self._trims)}
+        return {*self._triggers, *self._lowerings, *(topic for topic, _ in self._trims)}
 
     def plans_on(self, topic: str) -> list[str]:
         """Return the ids of the plans that have earlier values of the topic."""
         trims = [trim.plan_id for (name, _), trim in self._trims.items() if name == topic]
-        return [self._triggers[topic].plan_id, *trims] if topic in self._triggers else trims
+        moves = [self._lowerings[topic].record.plan_id] if topic in self._lowerings else []
+        triggers = [self._triggers[topic].plan_id] if topic in self._triggers else []
+        return [*triggers, *trims, *moves]
 
     def of(self, topic: Topic) -> Iterator[Replaced]:
         """Yield what is replaced on a topic that was read with its settings."""
@@ -70,6 +74,9 @@ class TemporarySettings:
         trim = self._trims.get((topic.name, uuid_text(topic.topic_id))) if self._trims else None
         if trim and (own := differing(trim.own_settings(present))):
             yield Replaced(topic.name, trim.plan_id, own, f"audit resume {trim.plan_id}")
+        if (move := self._lowerings.get(topic.name)) and present.get(SETTING) == move.lowering["lowered"]:
+            plan_id = move.record.plan_id
+            yield Replaced(topic.name, plan_id, {SETTING: move.lowering["own"]}, f"audit resume {plan_id}")
 
 
 def read_temporary_settings(cluster: Cluster) -> TemporarySettings:

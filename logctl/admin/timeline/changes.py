@@ -31,7 +31,8 @@ def affected_resources(record: JournalledPlan) -> list[str]:
         affected = {
             _resource(change["kind"], change["name"], change.get("before") is None)
             for change in record.document["changes"]
-            if change["kind"] != "member" and (change["kind"] != "throttles" or not record.moves_replicas)
+            if change["kind"] not in ("member", "min-isr")
+            and (change["kind"] != "throttles" or not record.moves_replicas)
         }
         removals = (step for step in record.document["steps"] if step["action"] == "member.remove")
         affected.update(f"group {step['arguments']['group']}" for step in removals)

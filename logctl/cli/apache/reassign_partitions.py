@@ -255,12 +255,13 @@ def _joined(partitions: Iterable[TopicPartition]) -> str:
 
 def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> dict[TopicPartition, str]:
     """Returns the cluster's reason for each partition that it refused. Apache's script has no gates, and one wave."""
-    from logctl.admin.moves.move_partitions import MovePartitions
+    from logctl.admin.moves.move_partitions import MovePartitions, handed_over
     from logctl.admin.runner import Confirmation, Origin, plan_change
 
     pace = pace_of(None if throttle is None else str(throttle), None, allowed=GATES)
     listed = tuple(target._replace(origin=()) for target in targets)
-    made = plan_change(session, MovePartitions({}, listed=listed, pace=pace), Origin("logctl partition move"))
+    moves = handed_over(MovePartitions({}, listed=listed, pace=pace))
+    made = plan_change(session, moves, Origin("logctl partition move"))
     refused = made.start(Confirmation(yes=True)) if made.plan.steps else {}
     reasons = {one.place: sentence(refused.pop(held(one.place))) for one in targets if held(one.place) in refused}
     for error in refused.values():

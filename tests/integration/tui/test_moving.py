@@ -194,7 +194,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
     arguments = {"partitions": ["lone"], "to": "3", "throttle": "20KiB"}
     with dashboard(nodes[1].address, "jobs", size=(80, 24)) as dash:
         dash.app.call_later(dash.app.review, find("reassign", "move"), arguments)
-        dash.wait_for("2 partitions will refuse writes with acks=all")
+        dash.wait_for("moves 2 partitions")
         dash.wait_for("y go ahead")
         dash.press("y")
         dash.wait_for("1 of 2 partitions")
@@ -215,7 +215,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         assert "throttles of the reassignment are removed" in dash.wait_for("reassign cancel: done")
         moved = dash.app.jobs[0].plan_id
     undo = run_command("audit", "undo", moved, "--dry-run", "-b", nodes[1].address)
-    assert "1 partition will refuse writes" in undo.err
+    assert "lower min.insync.replicas to 1 on topic lone" in undo.out
     run(nodes, "topic", "delete", "lone", "-y")
 
 

@@ -173,7 +173,7 @@ def test_a_broker_that_keeps_a_throttle_is_named(monkeypatch):
 
 def test_the_rate_from_before_the_oldest_claim_is_the_operators(monkeypatch):
     claims = [OpenClaim(claim(rates={"1": rates(before)}), False, False) for before in ("5", "900")]
-    fix_results(monkeypatch, leftovers, open_claims=claims, throttle_settings={ONE: rates("900")})
+    fix_results(monkeypatch, leftovers, cluster_plans=[], claims_among=claims, throttle_settings={ONE: rates("900")})
     name = leftovers.UNCLAIMED.name
     assert leftovers.observe_claims(offline_session(), (name,)).states[name] == {"settings": {ONE: rates("5")}}
 

@@ -1,0 +1,133 @@
+"""Completes a new plan so that its moves do not stop writes with acks=all, or refuses the plan."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Step
+from logctl.admin.changes.snapshot import SnapshotRequest, merged
+from logctl.admin.configs.changes import alter_settings
+from logctl.admin.contexts.session import Session
+from logctl.admin.effects.forecast import TopicForecast
+from logctl.admin.effects.topic_reader import TopicReader
+from logctl.admin.journal.cluster_plans import cluster_plans
+from logctl.admin.moves.gates import ClosedGate, pass_gates
+from logctl.admin.moves.journalled import grid_moves
+from logctl.admin.moves.limits import GATES
+from logctl.admin.moves.lowered_minimum import (
+    MINIMUMS,
+    SETTING,
+    Lowering,
+    Lowerings,
+    lowering_step,
+    open_lowerings,
+    restoring_step,
+    topics_text,
+)
+from logctl.admin.rules.plan_check import rules_check
+from logctl.client.admin.configs import Entity
+from logctl.client.description import Support, description_of
+from logctl.common.errors import AccessDenied
+
+
+def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
+    """Return the plan with its moves between the steps of `lowered_minimum.py`, where the moves need these steps. Any
+    such steps that the plan has are planned again. Raises Declined for a minimum that cannot be lowered."""
+    earlier = [step for step in plan.steps if step.action in (LOWER_MIN_ISR, RESTORE_MIN_ISR)]
+    steps = [step for step in plan.steps if step not in earlier]
+    waves = [number for number, step in enumerate(steps) if step.action == "replicas.move"]
+    fewest = _fewest_replicas(plan) if waves and not steps[waves[0]].arguments.get("hands_over") else {}
+    if not (earlier or fewest):
+        return plan
+    unrestored = open_lowerings(cluster_plans(session.cluster), session.cluster, session.deadline)
+    left = {topic: entry.lowering for topic, entry in unrestored.items()}
+    lowered = dict(_lowerings(fewest, left, steps[: waves[0]], session)) if fewest else {}
+    if lowered and (obstacles := _obstacles(lowered, plan, session)):
+        _pass_gate(obstacles, plan, steps[waves[0]])
+        lowered = {topic: lowering for topic, lowering in lowered.items() if topic not in obstacles}
+    leftovers = {topic: left[topic] for step in earlier for topic in step.arguments["topics"] if topic in left}
+    changes = [change for change in plan.changes if change.resource != MINIMUMS]
+    if restored := leftovers | lowered:
+        restore = restoring_step(restored)._replace(risk=max(step.risk for step in (restoring_step({}), *earlier)))
+        steps.insert(waves[-1] + 1 if waves else plan.steps.index(earlier[0]), restore)
+        changes.append(Change(MINIMUMS, {}, {}))
+        plan = plan._replace(wants=merged([plan.wants, SnapshotRequest(resources=(MINIMUMS,))]))
+    if lowered:
+        steps.insert(waves[0], lowering_step(lowered))
+    notes = plan.notes if steps else (f"no replica has to move in order to {plan.title}",)
+    return plan._replace(steps=tuple(steps), changes=tuple(changes), notes=notes)
+
+
+def _fewest_replicas(plan: Plan) -> dict[str, int]:
+    """Return, by topic, the fewest replicas that a partition has before the plan gives it a new replica."""
+    fewest: dict[str, int] = {}
+    for (topic, _), before, after in grid_moves(plan):
+        if before and not {*before}.issuperset(after):
+            fewest[topic] = min(len(before), fewest.get(topic, len(before)))
+    return fewest
+
+
+def _lowerings(
+    fewest: Mapping[str, int], left: Lowerings, earlier_steps: Sequence[Step], session: Session
+) -> Iterator[tuple[str, Lowering]]:
+    """Yield the topics whose minimum is too high after the earlier steps, or was lowered by an unfinished plan."""
+    forecast, edit = TopicForecast(TopicReader(session)), _config_step({topic: str(fewest[topic]) for topic in fewest})
+    forecast.prepare([*earlier_steps, edit])
+    for step in earlier_steps:
+        forecast.advance(step)
+    for topic in filter(None, (transition.before for transition in forecast.transitions(edit))):
+        own, count = topic.own.get(SETTING), fewest[topic.name]
+        if own and topic.name in left and own == left[topic.name]["lowered"]:
+            yield topic.name, Lowering(own=left[topic.name]["own"], lowered=str(min(count, int(own))))
+        elif count < (topic.number(SETTING) or 1) and not _is_ignored(session):
+            yield topic.name, Lowering(own=own, lowered=str(count))
+
+
+def _is_ignored(session: Session) -> bool:
+    return description_of(session.cluster, session.deadline).topic_setting(SETTING).support is Support.IGNORED
+
+
+def _config_step(values: Mapping[str, str]) -> Step:
+    edits = [{"kind": "topic", "name": topic, "changes": {SETTING: value}} for topic, value in values.items()]
+    return Step("config.change", f"set {SETTING}", {"each": edits})
+
+
+def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
+    """Yield a lowering as a change of settings, so that a site's rules judge the temporary value."""
+    if step.action == LOWER_MIN_ISR:
+        yield _config_step({topic: entry["lowered"] for topic, entry in step.arguments["topics"].items()})
+
+
+def _obstacles(lowered: Lowerings, plan: Plan, session: Session) -> dict[str, str]:
+    """Return why the minimum cannot be lowered, by topic. A read-only session plans for another login."""
+    from logctl.admin.effects.broken_rules import broken_rules
+
+    obstacles, cluster = {}, session.cluster
+    if not session.target.override_rules:
+        alone = Plan(plan.title, steps=(lowering_step(lowered),), cluster_id=plan.cluster_id, wants=plan.wants)
+        for sentence in rules_check(session, alone, lambda rules: broken_rules(rules, alone, session)).broken:
+            reason = f"the site's rules forbid that without --override-rules ({sentence})"
+            obstacles |= {topic: reason for topic in lowered if sentence.startswith(f"topic {topic} ")}
+    edits = {Entity("topic", topic): {SETTING: entry["lowered"]} for topic, entry in lowered.items()}
+    for (_, topic), error in alter_settings(cluster, edits, session.deadline, dry=True).items():
+        if isinstance(error, AccessDenied):
+            obstacles |= {} if cluster.is_read_only else {topic: "this user lacks AlterConfigs there"}
+        elif error is not None:
+            obstacles[topic] = f"the cluster refuses that ({error.message})"
+    return obstacles
+
+
+def _pass_gate(obstacles: Mapping[str, str], plan: Plan, wave: Step) -> None:
+    """Raise Declined unless the operator accepts that writes stop."""
+    topics = {reason: [topic for topic in obstacles if obstacles[topic] == reason] for reason in obstacles.values()}
+    closed = [
+        ClosedGate(
+            "min-isr",
+            f"{topics_text(names)} would refuse writes with acks=all during the move unless {SETTING} is lowered "
+            f"meanwhile, and {reason}",
+        )
+        for reason, names in topics.items()
+    ]
+    if plan.undoes:
+        pass_gates(closed, (), f"run `logctl reassign rollback {plan.undoes} {{}}`")
+    pass_gates(closed, wave.arguments.get("allowed", GATES))
