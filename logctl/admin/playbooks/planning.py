@@ -21,6 +21,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
+from logctl.admin.moves.writable_moves import with_lowered_minimums
 from logctl.admin.playbooks.begun_plans import last_plan, taken_up
 from logctl.admin.playbooks.model import (
     CONTINUE,
@@ -163,7 +164,8 @@ class PlaybookPlanner:
         wants = operation.wants()
         snapshot = self.projection.observe(wants)
         plan = operation.plan(snapshot)
-        plan = self.projection.assess(plan._replace(cluster_id=plan.cluster_id or snapshot.cluster_id))
+        plan = plan._replace(cluster_id=plan.cluster_id or snapshot.cluster_id)
+        plan = self.projection.assess(with_lowered_minimums(plan, self._session))
         if validates and not self._unforeseen and not (self._projected and can_affect(self.projection.after, wants)):
             doubts = validate_plan(plan, self._session)
             plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))
