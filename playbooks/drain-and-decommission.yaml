@@ -14,20 +14,27 @@ steps:
     check: cluster.under_replicated == 0
     otherwise: wait until every replica is in sync; `logctl cluster health` shows which are not
   - name: move the replicas of broker ${node} to the others
+    when: brokers.exists(b, b.id == node) || node in cluster.missing_brokers
     change: node drain
     with: {node: "${node}", throttle: "${throttle}", allow: "${allow}"}
   - name: broker ${node} holds no replicas
     until: "!partitions.exists(p, node in p.replicas)"
     deadline: 10m
+    otherwise: a new topic was placed on broker ${node}; run the playbook again
   - name: take node ${node} out of the cluster
     change: node decommission
-    with: {node: "${node}", data: "${data}"}
+    with: {node: "${node}", data: "${data}", if_exists: true}
     undo: none
   # The step above only takes the vote from a voter that logctl cannot stop.
-  - for_each: broker
+  - name: broker ${node} is stopped
+    for_each: broker
     where: broker.id == node
     steps:
       - name: unregister broker ${node}
         change: node decommission
         with: {node: "${node}", data: "${data}"}
         undo: none
+  - name: the cluster no longer expects node ${node}
+    until: "!(node in cluster.missing_brokers) && !(node in cluster.voters)"
+    deadline: 1m
+    otherwise: node ${node} is still registered; see `logctl node list`, and run the playbook again

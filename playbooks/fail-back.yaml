@@ -22,12 +22,16 @@ steps:
     otherwise: >-
       no running mirror ${mirror} reverses a failover from this cluster; start `logctl mirror run` with --from and --to
       exchanged
+  - name: this cluster can take the applications
+    check: cluster.offline_partitions == 0 && (!cluster.reports_replicas || cluster.under_min_isr == 0)
+    otherwise: some partitions of this cluster cannot be written; see `logctl cluster health`
   - name: no partition has stopped
     check: mirrors.all(m, m.name != mirror || m.stopped == 0)
     otherwise: >-
       some partitions are not being copied, for example because this cluster has records that were lost in the
       failover; `logctl mirror status ${mirror}` shows the cause and the remedy
-  - tell: ${mirrors.filter(m, m.name == mirror)[0].account}
+  - name: show what the mirror copies
+    tell: ${mirrors.filter(m, m.name == mirror)[0].account}
   - name: nothing is left behind without a decision
     check: mirrors.all(m, m.name != mirror || m.undecided.all(n, n in leave)) || leave.exists(n, n.contains('*'))
     otherwise: >-
@@ -38,10 +42,17 @@ steps:
     until: mirrors.exists(m, m.name == mirror && (m.state == 'failed-over' || (m.lag != null && m.lag <= max_lag)))
     deadline: 24h
     otherwise: mirror ${mirror} has not caught up; `logctl mirror status ${mirror}` shows the lag
-  - approve: Are all producers and consumers of the mirrored topics stopped on the other cluster?
+  - name: the applications are stopped
+    when: mirrors.exists(m, m.name == mirror && m.state != 'failed-over')
+    approve: Are all producers and consumers of the mirrored topics stopped on the other cluster?
   - name: copy the last records, stop the mirror and move the groups
     change: mirror failover
     with: {mirror: "${mirror}", leave: "${leave}"}
-  - tell: >-
+  - name: mirror ${mirror} has failed over
+    until: mirrors.exists(m, m.name == mirror && m.state == 'failed-over')
+    deadline: 1m
+    otherwise: the failover is incomplete; see `logctl mirror status ${mirror}`, and run the playbook again
+  - name: start the applications
+    tell: >-
       start the applications with the addresses of this cluster; to protect it again, delete the first mirror on the
       other cluster with `logctl mirror delete`, and start `logctl mirror run` in the first direction

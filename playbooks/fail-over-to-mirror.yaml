@@ -18,16 +18,24 @@ steps:
   - name: this cluster can take the applications
     check: cluster.offline_partitions == 0 && (!cluster.reports_replicas || cluster.under_min_isr == 0)
     otherwise: some partitions of this cluster cannot be written; see `logctl cluster health`
-  - tell: ${mirrors.filter(m, m.name == mirror)[0].account}
+  - name: show what the mirror copies
+    tell: ${mirrors.filter(m, m.name == mirror)[0].account}
   - name: nothing is left behind without a decision
     check: mirrors.all(m, m.name != mirror || m.undecided.all(n, n in leave)) || leave.exists(n, n.contains('*'))
     otherwise: >-
       selected records or offsets are not copied; to leave them behind, name each of
       ${mirrors.filter(m, m.name == mirror)[0].undecided} in -p leave=A,B
-  - approve: Are the applications blocked from writing to the source cluster, even if it comes back?
+  - name: the applications are cut off from the source
+    when: mirrors.exists(m, m.name == mirror && m.state != 'failed-over')
+    approve: Are the applications blocked from writing to the source cluster, even if it comes back?
   - name: stop the mirror and move the groups
     change: mirror failover
     with: {mirror: "${mirror}", leave: "${leave}", source_lost: true}
-  - tell: >-
+  - name: mirror ${mirror} has failed over
+    until: mirrors.exists(m, m.name == mirror && m.state == 'failed-over')
+    deadline: 1m
+    otherwise: the failover is incomplete; see `logctl mirror status ${mirror}`, and run the playbook again
+  - name: start the applications
+    tell: >-
       start the applications with the addresses of this cluster; when the source is repaired, the playbook `fail-back`
       returns to it

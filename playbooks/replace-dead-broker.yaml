@@ -2,20 +2,34 @@ name: replace-dead-broker
 description: |
   Reassign the replicas of a lost broker to a new broker, and unregister the lost broker.
 
-  Start the new broker first, with another id. Partitions whose only replica was on the lost broker cannot be copied.
+  Start the new broker first, with another id. If the lost broker was a voter of the metadata quorum, the new broker
+  must be a voter too: `logctl node join --voter`.
+
+  Partitions whose only replica was on the lost broker cannot be copied. The playbook then repairs all other partitions,
+  names the lost partitions, and exits with 4; the lost broker stays registered until they have a leader or are deleted.
 parameters:
   dead: {type: broker, description: The id of the broker that is lost.}
   new: {type: broker, description: The id of the replacement broker.}
   throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
   allow: {type: list, description: "Comma-separated safety checks that may fail, such as racks or disk.", default: []}
+  fewer_voters: {type: boolean, description: Accept that no voter replaces a lost voter., default: false}
 steps:
   - name: broker ${dead} is down
     check: "!brokers.exists(b, b.id == dead)"
     otherwise: broker ${dead} is running; remove a running broker with the playbook drain-and-decommission
+  - name: broker ${dead} is the missing broker
+    check: dead in cluster.missing_brokers || dead in cluster.voters || size(cluster.missing_brokers) == 0
+    otherwise: the cluster has no broker ${dead}; the missing brokers are ${cluster.missing_brokers}
   - name: broker ${new} is in the cluster
     until: brokers.exists(b, b.id == new)
     deadline: 2m
     otherwise: broker ${new} is not in the cluster; start the broker, and run the playbook again
+  - name: the metadata quorum keeps its size
+    when: dead in cluster.voters && !fewer_voters
+    check: new in cluster.voters || size(cluster.voters) % 2 == 0 || size(cluster.possible_voters) > 0
+    otherwise: >-
+      broker ${dead} was a voter, and broker ${new} is not; start a replacement with `logctl node join --voter`, or add a
+      controller with `logctl cluster quorum-add`; to repair the replicas without a new voter, add -p fewer_voters=true
   - name: copy the replicas of broker ${dead} to broker ${new}
     change: reassign execute
     with: {replace: ["${dead}=${new}"], throttle: "${throttle}", allow: "${allow}"}
@@ -23,8 +37,14 @@ steps:
     undo: none
   - name: unregister broker ${dead}
     change: node decommission
-    with: {node: "${dead}", drain: true}
+    with: {node: "${dead}", drain: true, if_exists: true}
     undo: none
   - name: elect the preferred leaders
     change: partition elect
     with: {preferred: true, everywhere: true}
+  - name: broker ${dead} is gone, and broker ${new} is in sync
+    until: >-
+      !(dead in cluster.missing_brokers) && !(dead in cluster.voters)
+      && partitions.all(p, !(new in p.replicas) || new in p.isr)
+    deadline: 2m
+    otherwise: the replacement is incomplete; see `logctl cluster health`, and run the playbook again

@@ -76,12 +76,15 @@ class ClusterFacts(TypedDict):
     ]
     moving: Annotated[int | None, "number of partitions that are being reassigned; null if not reported"]
     reports_replicas: Annotated[bool, "false if the cluster lists its partitions without their replicas"]
+    voters: Annotated[list[int], "the voters of the metadata quorum; empty if the cluster reports no quorum"]
+    possible_voters: Annotated[list[int], "the observers that logctl can make voters"]
 
 
 def _cluster_facts(view: ClusterView) -> ClusterFacts:
     from logctl.admin.nodes.cluster_view import active_controller, partition_counts
 
-    counts = partition_counts(view)
+    counts, quorum = partition_counts(view), view.quorum
+    possible_voters = quorum.addresses.keys() & {node.node_id for node in quorum.observers} if quorum else ()
     holding = {broker for topic in view.topics.values() for one in topic.partitions for broker in one.replicas}
     return {
         "id": view.cluster_id,
@@ -92,6 +95,8 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
         "under_min_isr": counts.under_replicated if "min_isr" in view.unseen else counts.under_min_isr,
         "moving": None if "moves" in view.unseen else len(view.moves),
         "reports_replicas": bool(holding) or not any(topic.partitions for topic in view.topics.values()),
+        "voters": sorted(node.node_id for node in quorum.voters) if quorum else [],
+        "possible_voters": sorted(possible_voters),
     }
 
 

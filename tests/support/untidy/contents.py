@@ -79,4 +79,5 @@ def _lagging_member(cluster):
         consumer.subscribe(["orders"])
         wait_until(lambda: consumer.poll(0.05) and consumer.assignment(), "the lagging member to join", TIMEOUT_S)
         consumer.pause(consumer.assignment())
+        cluster.stop_lagging_member = consumer.close
         yield
