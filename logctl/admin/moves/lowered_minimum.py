@@ -95,7 +95,7 @@ def lowerings_in(records: Iterable[JournalledPlan]) -> dict[str, OpenLowering]:
     unrestored = {}
     for record in sorted(records, key=lambda record: record.changed_at):
         for number, step in enumerate(record.document.get("steps", ())):
-            if step.get("action") == LOWER_MIN_ISR and number in record.steps and not record.is_closed:
+            if step.get("action") == LOWER_MIN_ISR and number in record.steps:
                 for topic, lowering in step["arguments"]["topics"].items():
                     unrestored[topic] = OpenLowering(lowering, record)
             elif step.get("action") == RESTORE_MIN_ISR and number in record.done:
