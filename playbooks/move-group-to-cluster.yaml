@@ -7,7 +7,7 @@ description: |
   not use TIME-LAG, which is rounded. If the lag is 0, take a time shortly before the group was stopped. No record is
   skipped if the copies have the timestamps of the originals; some are read again.
 
-  Where the group already has offsets in a topic of the new cluster, the offsets stay unless `overwrite` is true. A group
+  If the group already has offsets in a topic of the new cluster, the offsets stay unless `overwrite` is true. A group
   whose offsets are translated by `logctl mirror`, or by MirrorMaker with sync.group.offsets.enabled, does not need this
   playbook.
 parameters:

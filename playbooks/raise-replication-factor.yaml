@@ -13,13 +13,13 @@ parameters:
 steps:
   - name: every partition of ${topic} has a leader
     check: partitions.all(p, p.topic != topic || p.leader in p.isr)
-    otherwise: a partition without a leader cannot be copied; see `logctl partition list --offline`, and start its brokers
+    otherwise: an offline partition cannot be copied; see `logctl partition list --offline`, and start its brokers
   - name: no partition would lose a replica
     when: partitions.exists(p, p.topic == topic && size(p.replicas) < factor)
     check: partitions.all(p, p.topic != topic || size(p.replicas) <= factor)
     otherwise: >-
-      some partitions of ${topic} have more than ${factor} replicas, and others fewer; give a higher factor, or even them
-      out with `logctl topic set-rf ${topic} ${factor}`
+      some partitions of ${topic} have more than ${factor} replicas, and others fewer; give a higher factor, or
+      even them out with `logctl topic set-rf ${topic} ${factor}`
   - name: give ${topic} ${factor} replicas
     when: partitions.all(p, p.topic != topic || size(p.replicas) <= factor)
     change: topic alter

@@ -28,8 +28,8 @@ steps:
     when: dead in cluster.voters && !fewer_voters
     check: new in cluster.voters || size(cluster.voters) % 2 == 0 || size(cluster.possible_voters) > 0
     otherwise: >-
-      broker ${dead} was a voter, and broker ${new} is not; start a replacement with `logctl node join --voter`, or add a
-      controller with `logctl cluster quorum-add`; to repair the replicas without a new voter, add -p fewer_voters=true
+      broker ${dead} was a voter, and broker ${new} is not; start a replacement with `logctl node join --voter`, or add
+      a controller with `logctl cluster quorum-add`; to continue without a new voter, add -p fewer_voters=true
   - name: copy the replicas of broker ${dead} to broker ${new}
     change: reassign execute
     with: {replace: ["${dead}=${new}"], throttle: "${throttle}", allow: "${allow}"}

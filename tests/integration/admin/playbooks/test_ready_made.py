@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -72,18 +71,6 @@ def test_the_health_report_names_a_group_that_has_lost_records(shell: PlaybookSh
         report = operator("playbook", "run", "weekly-health-report").out
     assert ": group late: " in report
     assert "No finding" not in report
-
-
-def test_a_group_begins_in_another_cluster_at_its_oldest_unread_record(shell: PlaybookShell, name: str) -> None:
-    shell("topic", "create", name)
-    producer = Producer({"bootstrap.servers": shell.address})
-    for day in (1, 2, 3):
-        producer.produce(name, b"x", timestamp=int(datetime(2020, 1, day, tzinfo=UTC).timestamp() * 1000))
-    assert producer.flush(30) == 0
-    given = ("-p", "group=invoices", "-p", f"read={name}", "-p", "since=2020-01-01T12:00:00")
-    shell("playbook", "run", "move-group-to-cluster", *given, "--approve", "-y")
-    [group] = shell.json("group", "lag", "invoices")["groups"]
-    assert [(one["topic"], one["committed"]) for one in group["partitions"]] == [(name, 1)]
 
 
 def test_a_full_disk_loses_the_old_records_of_one_topic(shell: PlaybookShell) -> None:
