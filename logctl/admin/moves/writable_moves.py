@@ -102,7 +102,7 @@ def _obstacles(lowered: Lowerings, plan: Plan, session: Session) -> dict[str, st
     """Return why the minimum cannot be lowered, by topic. A read-only session plans for another login."""
     from logctl.admin.effects.broken_rules import broken_rules
 
-    obstacles, cluster = {}, session.cluster
+    obstacles, cluster = dict[str, str](), session.cluster
     if not session.target.override_rules:
         alone = Plan(plan.title, steps=(lowering_step(lowered),), cluster_id=plan.cluster_id, wants=plan.wants)
         for sentence in rules_check(session, alone, lambda rules: broken_rules(rules, alone, session)).broken:

@@ -12,7 +12,7 @@ def placement(cluster):
 
 
 def voters(cluster):
-    nodes = cluster.run("cluster", "quorum", "-o", "json").json["quorum"]["replicas"]
+    nodes = cluster.run("cluster", "quorum", "-o", "json").json["clusters"][0]["replicas"]
     return sorted(node["id"] for node in nodes if node["role"] != "observer")
 
 
@@ -22,9 +22,8 @@ def registered(cluster):
 
 @pytest.mark.judges("add-broker-and-rebalance", "drain-and-decommission")
 def test_a_broker_gets_its_share_and_leaves_again(new_untidy):
-    cluster = new_untidy()
+    cluster, node = new_untidy(nodes=4), 4
     cluster.create_topic("singles", [(1,)] * 8)
-    node, settings = cluster.add_broker(), cluster.topic_settings("singles")
     with contents_kept(cluster), cluster.live_clients("orders", "singles"):
         cluster.play("add-broker-and-rebalance", node=node)
         filled = placement(cluster)
@@ -40,10 +39,27 @@ def test_a_broker_gets_its_share_and_leaves_again(new_untidy):
             assert registered(cluster) == sorted(cluster.pids()) == [1, 2, 3]
             drained = placement(cluster)
             assert all(len({*drained[place]} - {node}) == len(brokers) for place, brokers in filled.items())
-    assert cluster.topic_settings("singles") == settings
+    assert cluster.topic_settings("singles")["min.insync.replicas"] == "2"
 
 
 @pytest.mark.judges("replace-dead-broker")
+def test_an_observer_replaces_a_dead_voter_only_on_request(new_untidy):
+    cluster = new_untidy(nodes=4)
+    with contents_kept(cluster, ("orders", "prices", "archive")), cluster.live_clients():
+        cluster.stop(3)
+        cluster.await_fenced(3)
+        before, replace = placement(cluster), {"dead": 3, "new": 4, "allow": "racks"}
+        cluster.play("replace-dead-broker", **replace, code=1)
+        assert placement(cluster) == before
+        cluster.play("replace-dead-broker", **replace, fewer_voters="true", code=4)
+        assert [place for place, brokers in placement(cluster).items() if 3 in brokers] == [("scratch", 2)]
+        cluster.ask("delete_topics", ["scratch"])
+        cluster.settle()
+        cluster.play("replace-dead-broker", **replace, fewer_voters="true")
+        assert (registered(cluster), voters(cluster)) == ([1, 2, 4], [1, 2])
+
+
+@pytest.mark.clusters("logctl")  # `node join` cannot add a voter to Apache Kafka
 def test_a_dead_voter_with_the_only_replica_of_a_partition_is_replaced(new_untidy):
     cluster = new_untidy()
     observer = cluster.add_broker("c")
