@@ -255,6 +255,10 @@ def _planned(operation: Operation, snapshot: Snapshot, session: Session) -> Plan
     for kind in plan_kinds(plan):
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
+    if any(kind.name in ("replicas", "min-isr") for kind in plan_kinds(plan)):
+        from logctl.admin.effects.writable_moves import with_lowered_minimums
+
+        plan = with_lowered_minimums(plan, session)
     return with_saved_deletions(plan, session)
 
 

@@ -108,7 +108,7 @@ _KAFKA: Final = {
     "replicas": "logctl.admin.moves.kinds",
     "replica-dir": "logctl.admin.moves.kinds",
     "move": "logctl.admin.moves.kinds",
-    "min-isr": "logctl.admin.moves.kinds",
+    "min-isr": "logctl.admin.effects.writable_moves",
     "throttle-claims": "logctl.admin.moves.leftovers",
     "throttles": "logctl.admin.moves.owned_throttles",
     "moves": "logctl.admin.moves.reassignments",

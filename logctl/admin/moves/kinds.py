@@ -3,7 +3,6 @@
 from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import ObservedStates
 from logctl.admin.moves.cancel import cancel, observe_move
 from logctl.admin.moves.consequences import (
     broker_load_consequences,
@@ -14,19 +13,17 @@ from logctl.admin.moves.consequences import (
 from logctl.admin.moves.drain import check_drained
 from logctl.admin.moves.journalled import grid_table
 from logctl.admin.moves.log_dir_moves import move_to_log_dirs, observe_replica_dirs
-from logctl.admin.moves.lowered_minimum import lower_minimums, restore_minimums
 from logctl.admin.moves.reassignments import observe_replicas
 from logctl.admin.moves.step_check import check_cancellations, check_moves
 from logctl.admin.moves.undo_throttle import completed_undo
 from logctl.admin.moves.wave_run import move_replicas
-from logctl.admin.moves.writable_moves import ruled_steps, with_lowered_minimums
 
 REPLICAS_KIND: Final = ResourceKind(
     "replicas",
     actions=(move_replicas,),
     observe=observe_replicas,
     consequences=(moved_replica_consequences, broker_load_consequences),
-    check_new_plan=lambda plan, session: with_lowered_minimums(completed_undo(plan, session), session),
+    check_new_plan=completed_undo,
     implies=("min-isr",),
     check_steps=check_moves,
     check_aim=check_drained,
@@ -47,13 +44,4 @@ MOVE_KIND: Final = ResourceKind(
     consequences=(cancelled_move_consequences,),
     check_steps=check_cancellations,
     implies=("min-isr",),
-)
-MIN_ISR_KIND: Final = ResourceKind(
-    "min-isr",
-    actions=(lower_minimums, restore_minimums),
-    observe=lambda session, names: ObservedStates({name: {} for name in names}, {}),
-    check_new_plan=with_lowered_minimums,
-    ruled_steps=ruled_steps,
-    applies_despite_failure=True,
-    shown_by="topic describe",
 )

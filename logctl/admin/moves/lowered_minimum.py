@@ -11,7 +11,7 @@ So a partition with fewer replicas than the minimum accepts acks=all before its 
 
 Both steps carry the earlier value, so the journal has that value before anything is set, and the plans that remove
 leftover throttles also restore a leftover minimum. A setting that no longer has its temporary value was changed by an
-operator, and stays. `writable_moves.py` adds the steps to a plan.
+operator, and stays. `effects/writable_moves.py` adds the steps to a plan.
 """
 
 from __future__ import annotations

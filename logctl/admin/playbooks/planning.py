@@ -18,10 +18,10 @@ from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved, me
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
 from logctl.admin.contexts.session import Session
+from logctl.admin.effects.writable_moves import with_lowered_minimums
 from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
-from logctl.admin.moves.writable_moves import with_lowered_minimums
 from logctl.admin.playbooks.begun_plans import last_plan, taken_up
 from logctl.admin.playbooks.model import (
     CONTINUE,

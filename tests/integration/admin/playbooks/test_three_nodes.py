@@ -260,7 +260,7 @@ REHEARSED = {
     "add-broker-and-rebalance": "node=4",
     "raise-replication-factor": "topic=prices factor=3",
     "drain-and-decommission": "node=5 data=/unused",
-    "replace-dead-broker": "dead=3 new=4 fewer_voters=true",
+    "replace-dead-broker": "dead=3 new=4",
 }
 """Playbook -> its parameters, in an order in which the cluster allows all of them: two nodes more take part from
 add-broker-and-rebalance on."""
@@ -309,7 +309,7 @@ def test_a_new_broker_takes_the_place_of_a_dead_one(three: ThreeNodes) -> None:
     assert dead is not None
     os.kill(dead, signal.SIGKILL)
     wait_until(lambda: 3 in three.fenced_brokers(), "the cluster to notice")
-    replace = "replace-dead-broker", "-p", "dead=3", "-p", f"new={new}", "-p", "fewer_voters=true"
+    replace = "replace-dead-broker", "-p", "dead=3", "-p", f"new={new}"
     rehearsal = three("playbook", "rehearse", *replace).err
     assert "stopped node 3 of the rehearsal's test cluster: it is down in the real cluster" in rehearsal
     assert f"copy the replicas of broker 3 to broker {new}: done" in rehearsal

@@ -43,20 +43,19 @@ def test_a_broker_gets_its_share_and_leaves_again(new_untidy):
 
 
 @pytest.mark.judges("replace-dead-broker")
-def test_an_observer_replaces_a_dead_voter_only_on_request(new_untidy):
+def test_a_spare_controller_replaces_a_dead_voter(new_untidy, engine):
+    """Apache Kafka does not report the address of an observer, so logctl cannot make the observer a voter there."""
     cluster = new_untidy(nodes=4)
     with contents_kept(cluster, ("orders", "prices", "archive")), cluster.live_clients():
         cluster.stop(3)
         cluster.await_fenced(3)
-        before, replace = placement(cluster), {"dead": 3, "new": 4, "allow": "racks"}
-        cluster.play("replace-dead-broker", **replace, code=1)
-        assert placement(cluster) == before
-        cluster.play("replace-dead-broker", **replace, fewer_voters="true", code=4)
+        replace = {"dead": 3, "new": 4, "allow": "racks"} | ({"fewer_voters": "true"} if engine == "apache" else {})
+        cluster.play("replace-dead-broker", **replace, code=4)
         assert [place for place, brokers in placement(cluster).items() if 3 in brokers] == [("scratch", 2)]
         cluster.ask("delete_topics", ["scratch"])
         cluster.settle()
-        cluster.play("replace-dead-broker", **replace, fewer_voters="true")
-        assert (registered(cluster), voters(cluster)) == ([1, 2, 4], [1, 2])
+        cluster.play("replace-dead-broker", **replace)
+        assert (registered(cluster), voters(cluster)) == ([1, 2, 4], [1, 2] if engine == "apache" else [1, 2, 4])
 
 
 @pytest.mark.clusters("logctl")  # `node join` cannot add a voter to Apache Kafka

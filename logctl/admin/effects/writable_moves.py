@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
 
 from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Step
-from logctl.admin.changes.snapshot import SnapshotRequest, merged
-from logctl.admin.configs.changes import alter_settings
+from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.admin.changes.snapshot import ObservedStates, SnapshotRequest, merged
+from logctl.admin.configs.changes import ConfigArguments, alter_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.effects.topic_reader import TopicReader
@@ -19,8 +21,10 @@ from logctl.admin.moves.lowered_minimum import (
     SETTING,
     Lowering,
     Lowerings,
+    lower_minimums,
     lowering_step,
     open_lowerings,
+    restore_minimums,
     restoring_step,
     topics_text,
 )
@@ -31,7 +35,7 @@ from logctl.common.errors import AccessDenied
 
 
 def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
-    """Return the plan with its moves between the steps of `lowered_minimum.py`, where the moves need these steps. Any
+    """Return the plan with its moves between the steps of `moves/lowered_minimum.py`, where these are needed. Any
     such steps that the plan has are planned again. Raises Declined for a minimum that cannot be lowered."""
     earlier = [step for step in plan.steps if step.action in (LOWER_MIN_ISR, RESTORE_MIN_ISR)]
     steps = [step for step in plan.steps if step not in earlier]
@@ -88,11 +92,11 @@ def _is_ignored(session: Session) -> bool:
 
 
 def _config_step(values: Mapping[str, str]) -> Step:
-    edits = [{"kind": "topic", "name": topic, "changes": {SETTING: value}} for topic, value in values.items()]
-    return Step("config.change", f"set {SETTING}", {"each": edits})
+    edits = [config_arguments(Entity("topic", topic), {SETTING: value}) for topic, value in values.items()]
+    return Step("config.change", f"set {SETTING}", ConfigArguments(each=edits))
 
 
-def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
+def _ruled_steps(step: Step, session: Session) -> Iterator[Step]:
     """Yield a lowering as a change of settings, so that a site's rules judge the temporary value."""
     if step.action == LOWER_MIN_ISR:
         yield _config_step({topic: entry["lowered"] for topic, entry in step.arguments["topics"].items()})
@@ -131,3 +135,13 @@ def _pass_gate(obstacles: Mapping[str, str], plan: Plan, wave: Step) -> None:
     if plan.undoes:
         pass_gates(closed, (), f"run `logctl reassign rollback {plan.undoes} {{}}`")
     pass_gates(closed, wave.arguments.get("allowed", GATES))
+
+
+MIN_ISR_KIND: Final = ResourceKind(
+    "min-isr",
+    actions=(lower_minimums, restore_minimums),
+    observe=lambda session, names: ObservedStates({name: {} for name in names}, {}),
+    ruled_steps=_ruled_steps,
+    applies_despite_failure=True,
+    shown_by="topic describe",
+)
