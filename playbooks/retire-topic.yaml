@@ -49,7 +49,7 @@ steps:
       - name: say how to keep the topic
         tell: >-
           ${topic} is ${access.has_acls ? 'blocked' : 'not blocked, because the cluster has no authorizer'}. To keep the
-          topic, interrupt this run and use `logctl playbook rollback last`
+          topic, interrupt this run and use `logctl playbook rollback` with its id
       - name: wait ${grace} for clients that still need ${topic}
         pause: ${grace}
       - name: confirm the deletion
