@@ -43,19 +43,18 @@ def test_a_broker_gets_its_share_and_leaves_again(new_untidy):
 
 
 @pytest.mark.judges("replace-dead-broker")
-def test_a_spare_controller_replaces_a_dead_voter(new_untidy, engine):
-    """Apache Kafka does not report the address of an observer, so logctl cannot make the observer a voter there."""
+def test_a_spare_controller_replaces_a_dead_voter(new_untidy):
     cluster = new_untidy(nodes=4)
     with contents_kept(cluster, ("orders", "prices", "archive")), cluster.live_clients():
         cluster.stop(3)
         cluster.await_fenced(3)
-        replace = {"dead": 3, "new": 4, "allow": "racks"} | ({"fewer_voters": "true"} if engine == "apache" else {})
+        replace = {"dead": 3, "new": 4, "allow": "racks"}
         cluster.play("replace-dead-broker", **replace, code=4)
         assert [place for place, brokers in placement(cluster).items() if 3 in brokers] == [("scratch", 2)]
         cluster.ask("delete_topics", ["scratch"])
         cluster.settle()
         cluster.play("replace-dead-broker", **replace)
-        assert (registered(cluster), voters(cluster)) == ([1, 2, 4], [1, 2] if engine == "apache" else [1, 2, 4])
+        assert (registered(cluster), voters(cluster)) == ([1, 2, 4], [1, 2, 4])
 
 
 @pytest.mark.clusters("logctl")  # `node join` cannot add a voter to Apache Kafka
