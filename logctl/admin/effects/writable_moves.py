@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Step
@@ -30,8 +30,12 @@ from logctl.admin.moves.lowered_minimum import (
 )
 from logctl.admin.rules.plan_check import rules_check
 from logctl.client.admin.configs import Entity
+from logctl.client.admin.partition_offsets import spots_at
+from logctl.client.deadline import now_ms
 from logctl.client.description import Support, description_of
 from logctl.common.errors import AccessDenied
+
+_IDLE_MS: Final = 3_600_000
 
 
 def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
@@ -47,7 +51,8 @@ def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
     left = {topic: entry.lowering for topic, entry in unrestored.items()}
     lowered = dict(_lowerings(fewest, left, steps[: waves[0]], session)) if fewest else {}
     if lowered and (obstacles := _obstacles(lowered, plan, session)):
-        _pass_gate(obstacles, plan, steps[waves[0]])
+        idle = _idle_topics(obstacles, plan, session)
+        _pass_gate({topic: reason for topic, reason in obstacles.items() if topic not in idle}, plan, steps[waves[0]])
         lowered = {topic: lowering for topic, lowering in lowered.items() if topic not in obstacles}
     leftovers = {topic: left[topic] for step in earlier for topic in step.arguments["topics"] if topic in left}
     changes = [change for change in plan.changes if change.resource != MINIMUMS]
@@ -119,6 +124,14 @@ def _obstacles(lowered: Lowerings, plan: Plan, session: Session) -> dict[str, st
         elif error is not None:
             obstacles[topic] = f"the cluster refuses that ({error.message})"
     return obstacles
+
+
+def _idle_topics(topics: Collection[str], plan: Plan, session: Session) -> set[str]:
+    """Return the topics whose moved partitions have no record of the last hour. Their move only gets a warning."""
+    places = [place for place, _, _ in grid_moves(plan) if place[0] in topics]
+    recent = spots_at(session.cluster, places, now_ms() - _IDLE_MS, False, session.deadline)
+    written = [place for place, spot in recent.found.items() if spot.offset >= 0]
+    return set(topics).difference(topic for topic, _ in (*written, *recent.failures))
 
 
 def _pass_gate(obstacles: Mapping[str, str], plan: Plan, wave: Step) -> None:

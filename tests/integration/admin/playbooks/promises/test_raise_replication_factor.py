@@ -124,6 +124,10 @@ def test_a_user_who_may_not_lower_the_minimum_must_accept_that_writes_stop(untid
     assert state(untidy, topic) == (1, None)
     assert "will refuse writes" in untidy.run(*command, "--allow", "min-isr").err
     assert state(untidy, topic) == (3, None)
+    untidy.create_topic(idle := f"{topic}-idle", [(1,)])
+    untidy.write(idle, [(0, None, "yesterday")], 86_400_000)
+    assert "will refuse writes" in untidy.run(*command[:2], idle, *command[3:]).err
+    untidy.ask("delete_topics", [idle])
 
 
 def test_the_rules_judge_the_temporary_minimum(untidy, topic, tmp_path):
