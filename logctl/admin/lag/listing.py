@@ -189,6 +189,7 @@ LAG = Listing(
             plain("STATE", "state"),
             plain("TOTAL-LAG", "total_lag"),
             plain("MEMBERS", "member_count"),
+            plain("OLDEST-UNREAD-TIME", "oldest_unread_time"),
         ),
         last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS, _PROGRESS, _ESTIMATE),
         last_item_columns=EXPIRY_COLUMNS,
