@@ -14,7 +14,9 @@ steps:
     check: cluster.under_replicated == 0
     otherwise: wait until every replica is in sync; `logctl cluster health` shows which are not
   - name: move the replicas of broker ${node} to the others
-    when: brokers.exists(b, b.id == node) || node in cluster.missing_brokers
+    when: >-
+      brokers.exists(b, b.id == node) || node in cluster.missing_brokers
+      || !runs.exists(r, r.playbook == 'drain-and-decommission' && r.state == 'done' && r.parameters.node == node)
     change: node drain
     with: {node: "${node}", throttle: "${throttle}", allow: "${allow}"}
   - name: broker ${node} holds no replicas

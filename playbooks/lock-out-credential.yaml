@@ -10,7 +10,7 @@ description: |
   Tokens are expired only if you are their owner or renewer. The user's other tokens still log in, without any access.
   The run fails at its end if a token of another owner remains that the user requested or may renew.
 
-  ACLs stop nobody on a cluster without an authorizer, and never a super user. The run refuses both, and names the steps
+  ACLs stop no client without an authorizer, and never a super user. The run refuses both, and names the steps
   that help. Apache Kafka hides super.users, so there you confirm that the user is not listed.
 parameters:
   user: {type: text, description: The user name that has leaked., check: "value != '*' && !value.startsWith('User:')"}
@@ -76,7 +76,7 @@ steps:
       !users.exists(u, u.name == user) && ['cluster', 'topic', 'group', 'transactional-id'].all(kind, acls.exists(a,
       a.principal == 'User:' + user && a.permission == 'deny' && a.operation == 'all' && a.resource_type == kind))
     deadline: 30s
-    otherwise: someone has restored the password or removed a deny ACL; look for unknown users with `logctl user list`
+    otherwise: the password is back or a deny ACL is gone; look for unknown users with `logctl user list`
   - name: list the tokens that remain
     when: access.has_tokens
     tell: >-

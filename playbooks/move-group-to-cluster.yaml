@@ -7,28 +7,29 @@ description: |
   not use TIME-LAG, which is rounded. If the lag is 0, take a time shortly before the group was stopped. No record is
   skipped if the copies have the timestamps of the originals; some are read again.
 
-  If the group already has offsets in a topic of the new cluster, the offsets stay unless `overwrite` is true. A group
-  whose offsets are translated by `logctl mirror`, or by MirrorMaker with sync.group.offsets.enabled, does not need this
-  playbook.
+  Offsets that the group has in the new cluster, such as those of a trial, are replaced. If the journal has a finished
+  run with the same parameters, they stay unless `overwrite` is true. A group whose offsets are translated by
+  `logctl mirror`, or by MirrorMaker with sync.group.offsets.enabled, does not need this playbook.
 parameters:
   group: {type: group, description: The consumer group.}
   read: {type: list, description: "Comma-separated topics that the group reads, by their names in the new cluster."}
   since: {type: text, description: "The group's oldest_unread_time on the old cluster, in UTC: 2026-01-31T12:00:00."}
-  overwrite: {type: boolean, description: Replace the offsets that the group has in the new cluster., default: false}
+  overwrite: {type: boolean, description: Replace the offsets also in a repeated run., default: false}
 steps:
+  - name: ${since} is in the past
+    when: since.matches('^[0-9-]+T[0-9:.]+Z?$')
+    check: since < time_text(now_ms + to_ms('1m'))
+    otherwise: ${since} UTC is in the future, so ${group} would skip all its unread records; give the time in UTC
   - name: the new cluster has the topics
     check: read.all(name, topics.exists(t, t.name == name))
     otherwise: some of the topics are not in this cluster; check their names with `logctl topic list`
   - name: the consumers are stopped
     approve: Is every consumer of ${group} on the old cluster stopped?
-  - name: ${group} keeps the offsets that it has here
-    when: "!overwrite && offsets.exists(o, o.group == group && o.topic in read && o.committed != null)"
-    approve: >-
-      Keep the offsets that ${group} already has in this cluster? Offsets of a trial can skip records;
-      -p overwrite=true replaces them.
-  - name: set the offsets in each topic
+  - name: set the offsets, unless an earlier run has
     for_each: ${read}
-    where: overwrite || !offsets.exists(o, o.group == group && o.topic == item && o.committed != null)
+    when: >-
+      overwrite || !runs.exists(r, r.playbook == 'move-group-to-cluster' && r.state == 'done'
+      && r.parameters.group == group && r.parameters.read == read && r.parameters.since == since)
     steps:
       - name: group ${group} has no members here
         until: "!groups.exists(g, g.name == group && g.state != 'Empty')"
@@ -41,6 +42,6 @@ steps:
     check: >-
       size(offsets.filter(o, o.group == group && o.topic in read && o.committed != null))
       == size(partitions.filter(p, p.topic in read))
-    otherwise: ${group} had offsets in only some partitions of a topic; to set all offsets, add -p overwrite=true
+    otherwise: ${group} lacks offsets in some partitions; to set all offsets, add -p overwrite=true
   - name: start the consumers
     tell: start the consumers of ${group} with the addresses of this cluster

@@ -65,9 +65,9 @@ steps:
   - name: ${user} has no password and no quota
     until: "!users.exists(u, u.name == user) && !quotas.exists(q, q.user == user)"
     deadline: 30s
-    otherwise: someone else has added a password or a quota meanwhile; see `logctl audit list`
+    otherwise: another client has added a password or a quota meanwhile; see `logctl audit list`
   - name: ${user} has no allow ACL
     when: access.has_acls
     until: "!acls.exists(a, a.principal == 'User:' + user && a.permission == 'allow')"
     deadline: 30s
-    otherwise: someone else has added an ACL meanwhile; see `logctl audit list`
+    otherwise: another client has added an ACL meanwhile; see `logctl audit list`

@@ -69,4 +69,4 @@ steps:
       && reads.all(n, acls.exists(a, a.principal == 'User:' + user && a.resource_name == n && a.operation == 'read'))
       && writes.all(n, acls.exists(a, a.principal == 'User:' + user && a.resource_name == n && a.operation == 'write'))
     deadline: 30s
-    otherwise: someone else has removed the user or an ACL; see `logctl audit list`
+    otherwise: another client has removed the user or an ACL; see `logctl audit list`

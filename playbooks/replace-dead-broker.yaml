@@ -6,7 +6,8 @@ description: |
   must be a voter too: `logctl node join --voter`.
 
   Partitions whose only replica was on the lost broker cannot be copied. The playbook then repairs all other partitions,
-  names the lost partitions, and exits with 4; the lost broker stays registered until they have a leader or are deleted.
+  names the lost partitions, and exits with 4. Until they have a leader or are deleted, the lost broker stays
+  registered and keeps its vote; `logctl cluster quorum-remove` takes the vote earlier.
 parameters:
   dead: {type: broker, description: The id of the broker that is lost.}
   new: {type: broker, description: The id of the replacement broker.}
@@ -18,8 +19,10 @@ steps:
     check: "!brokers.exists(b, b.id == dead)"
     otherwise: broker ${dead} is running; remove a running broker with the playbook drain-and-decommission
   - name: broker ${dead} is the missing broker
-    check: dead in cluster.missing_brokers || dead in cluster.voters || size(cluster.missing_brokers) == 0
-    otherwise: the cluster has no broker ${dead}; the missing brokers are ${cluster.missing_brokers}
+    check: >-
+      dead in cluster.missing_brokers || dead in cluster.voters
+      || runs.exists(r, r.playbook == 'replace-dead-broker' && r.parameters.dead == dead)
+    otherwise: the cluster has no broker ${dead}; `logctl node list` shows the brokers
   - name: broker ${new} is in the cluster
     until: brokers.exists(b, b.id == new)
     deadline: 2m

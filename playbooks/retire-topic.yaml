@@ -8,7 +8,7 @@ description: |
 
   Afterwards the run asks for approval and checks again. If the topic was used, the run reopens the topic and fails.
 
-  ACLs do not stop super users, and a cluster without an authorizer blocks nobody. The second check finds the writes and
+  ACLs do not stop super users, and a cluster without an authorizer blocks no client. The second check finds the writes and
   commits of such clients, but no reader without a group. Only a backup can restore the deleted topic.
 parameters:
   topic: {type: topic, description: The topic to retire.}
@@ -21,8 +21,8 @@ steps:
   # The loop runs once. Its item keeps the sum of the end offsets, which every write raises, for the second check.
   - name: retire ${topic}
     when: topics.exists(t, t.name == topic)
-    for_each: ${[sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest))]}
-    as: written
+    for_each: "${[{'name': topic, 'written': sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest))}]}"
+    as: start
     steps:
       - name: ${topic} is no internal topic
         check: topic_usage.exists(t, t.name == topic && !t.internal && t.application == null)
@@ -60,7 +60,7 @@ steps:
         with: {deny_principal: ["User:*"], deny_host: ["*"], topic: ["${topic}"], operation: [read, write]}
       - name: ${topic} is still unused
         check: >-
-          sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest)) == written
+          sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest)) == start.written
           && topic_usage.exists(t, t.name == topic && t.readers_complete && t.readers.all(r, !r.running
             && r.last_commit_ms != null && r.last_commit_ms < now_ms - to_ms(quiet) - to_ms(grace)))
         otherwise: ${topic} was used in the grace period, so the topic stays; see `logctl topic describe ${topic}`

@@ -7,7 +7,8 @@ description: |
   version is verified, and a rollback restores the previous version.
   With `install`, the run stops at the first logctl node that keeps the build which all nodes had, as in a repeated
   run. Apache Kafka reports no patch release, so a warning names each node whose upgrade cannot be verified.
-  Feature levels are raised at the end, if a release is given.
+  Feature levels are raised at the end, if a release is given. The nodes may then keep their builds, as in a second
+  pass, but the run fails unless they all support that release.
   A restart that would make partitions unreadable or refuse writes is refused without `-p blocking=true`.
 parameters:
   install:
@@ -40,7 +41,7 @@ steps:
     with:
       rolling: true
       before: ${install}
-      expect_new: version
+      expect_new: "${release == null ? 'version' : null}"
       blocking: ${blocking}
       node_timeout: ${node_timeout}
     when: install != null

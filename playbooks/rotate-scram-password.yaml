@@ -60,4 +60,4 @@ steps:
   - name: ${user} has only the new password
     until: users.exists(u, u.name == user && u.mechanisms == [new])
     deadline: 30s
-    otherwise: someone else has changed the passwords of ${user}; see `logctl user list ${user}`
+    otherwise: another client has changed the passwords of ${user}; see `logctl user list ${user}`

@@ -1,7 +1,8 @@
 """The entries of playbook runs in a shared journal: what is published of them, and which are admitted.
 
 Free text stays on the author's machine, because it may hold a path, a record or the output of a command. That includes
-the playbook itself, errors and the titles of steps. Of values only numbers, booleans and plain names are published.
+the playbook itself, errors and the titles of steps. Of values only numbers, booleans, times and plain names are
+published.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ _FIELDS: Final[Mapping[str, Mapping[str, type]]] = {
     },
     "playbook-ended": {"outcome": str},
 }  # fmt: skip
-_PLAIN: Final = re.compile(r"[\w.*,-]{0,249}", re.ASCII)
+_PLAIN: Final = re.compile(r"[\w.*,-]{0,249}|\d{4}-\d\d-\d\dT[\d:.Z+-]{5,24}", re.ASCII)
 _PATTERNS: Final = {
     "name": re.compile(r"[a-z0-9][a-z0-9-]{0,248}"),
     "key": re.compile(r"\d[\w.*,:=#-]{0,2000}", re.ASCII),
@@ -126,7 +127,7 @@ def _may_be_command(word: object) -> bool:
 
 
 def _plain(value: Any, depth: int = 0) -> Any:
-    """Return the value with HIDDEN in place of everything but numbers, booleans and plain names."""
+    """Return the value with HIDDEN in place of everything but numbers, booleans, times and plain names."""
     if isinstance(value, Mapping) and depth < _MAX_DEPTH:
         return {
             name: HIDDEN if inner and looks_secret(name) else _plain(inner, depth + 1)

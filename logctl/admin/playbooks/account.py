@@ -86,7 +86,8 @@ def plan_text(
     whole = plan.whole(verb)
     text = f"{neutral(whole.title)}    {whole.risk.name.lower()}\n\n" if whole.steps else ""
     is_full = verbose or plan.is_taken_over
-    text += consequences_text(plan, width, verbose=is_full)
+    if is_full or not plan.refusals:
+        text += consequences_text(plan, width, verbose=is_full)
     is_listed = whole.steps or plan.refusals or plan.is_taken_over
     steps = [step for step in plan.steps if step.state != TOLD] if is_listed else []
     if is_confirmed and not (is_full or plan.refusals):

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, unknown
-from logctl.admin.changes.operation import Change, Plan, Step, overlaid
+from logctl.admin.changes.operation import LOWER_MIN_ISR, Change, Plan, Step, overlaid
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.dead_letters import DEAD_LETTERS_DROPPED, dead_letter_consequences
@@ -62,6 +62,9 @@ def _assessed(plan: Plan, earlier_changes: list[Change], session: Session) -> tu
     consequences = consequences_of(plan, session)
     if any(step.action == "replicas.move" for step in plan.steps):  # the summary has the shares and the missed goals
         consequences += tuple(note("balance", line) for line in plan.summary)
+        consequences += tuple(
+            note("min-isr-lowered", step.sentence) for step in plan.steps if step.action == LOWER_MIN_ISR
+        )
     others = [entry for entry in consequences if entry.kind != DEAD_LETTERS_DROPPED]
     if earlier_changes and len(others) < len(consequences):
         with suppress(LogctlError):

@@ -17,8 +17,11 @@ from logctl.admin.catalogue.topic_facts import TopicFacts
 from logctl.admin.expressions.expressions import expressions_in
 from logctl.admin.expressions.relevance import relevant_keys
 from logctl.admin.health.checks import CHECKS, parts_of
+from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.nodes.cluster_view import look
+from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
 from logctl.admin.playbooks.model import MACHINE
+from logctl.admin.playbooks.runs import read_runs
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.common.errors import DeadlineExceeded, NotFound, Unreachable
 
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
     from logctl.admin.playbooks.projection import Projection
 
 NOW: Final = "now_ms"
+_RUNS: Final = "runs"
 _DEFINED: Final = {fact.name: (read, fact) for read in reads() for fact in read.facts}
 
 
@@ -41,13 +45,14 @@ FACTS: Final[Mapping[str, type]] = {
     **{name: fact.fields for name, (_, fact) in _DEFINED.items()},
     "topics": ConfiguredTopicFacts,
     NOW: int,
+    _RUNS: PlaybookRunItem,
 }
 """Name of a variable -> its fields, or those of each of its entries."""
 UNRESERVED: Final = frozenset(
     name
     for name, (_, fact) in _DEFINED.items()
     if isinstance(fact, ItemFact | SessionFact) or (isinstance(fact, RowsFact) and not fact.reserved)
-) | {NOW}
+) | {NOW, _RUNS}
 """The facts whose names a playbook may use for its own variables."""
 
 CONTROLLER_LAST: Final = "active controller last"
@@ -124,6 +129,10 @@ def observed(
             found[fact.name] = fact.of_session(session)
         elif isinstance(fact, RowsFact):
             found[fact.name] = _relevant_rows(session, read, fact, value, scopes)
+    if _RUNS in names:
+        cluster_id = session.cluster.refresh(session.deadline).cluster_id
+        records = read_runs(journal_to_read(session.cluster, whole=True)).records
+        found[_RUNS] = [run_item(record) for record in records if record.cluster_id == cluster_id]
     return found | ({NOW: time.time_ns() // 1_000_000} if NOW in names else {})
 
 

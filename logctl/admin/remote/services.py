@@ -192,7 +192,7 @@ def _restart_step(
 ) -> Step:
     since = nodes.runs[host.name]
     rolling = nodes.arguments(host)
-    arguments: RestartServiceArguments = {**rolling, "since": since, "command": list(command)}
+    arguments = RestartServiceArguments(**rolling, since=since, command=list(command))
     first = f"run `{shlex.join(command)}`{' as root' if host.sudo else ''}, " if command else ""
     sentence = f"{first}restart {nodes.name(host)}, and wait until its replicas are in sync"
     if expected is not None:

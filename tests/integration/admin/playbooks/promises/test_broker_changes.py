@@ -34,6 +34,8 @@ def test_a_broker_gets_its_share_and_leaves_again(new_untidy):
         cluster.play("add-broker-and-rebalance", node=node)
         assert placement(cluster) == filled
 
+        cluster.play("drain-and-decommission", node=44, code=1)
+        cluster.play("replace-dead-broker", dead=33, new=node, code=1)
         for _ in range(2):
             cluster.play("drain-and-decommission", node=node, data=cluster.data)
             assert registered(cluster) == sorted(cluster.pids()) == [1, 2, 3]
@@ -82,3 +84,17 @@ def test_a_dead_voter_with_the_only_replica_of_a_partition_is_replaced(new_untid
             cluster.play("replace-dead-broker", dead=3, new=new)
             assert (registered(cluster), voters(cluster)) == ([1, 2, observer, new], [1, 2, new])
         assert all({*partition.isrs} == {*partition.replicas} for partition in cluster.partitions().values())
+
+
+@pytest.mark.clusters("logctl")
+def test_a_resumed_replacement_moves_the_partitions_that_have_a_leader_again(new_untidy):
+    cluster = new_untidy()
+    new = cluster.add_broker("c")
+    cluster.stop(3)
+    cluster.await_fenced(3)
+    cluster.play("replace-dead-broker", dead=3, new=new, fewer_voters="true", code=4)
+    cluster.start(3)
+    cluster.await_in_sync()
+    cluster.run("playbook", "resume", "last", "-y")
+    assert placement(cluster)["scratch", 2] == [new]
+    assert voters(cluster) == [1, 2]

@@ -96,6 +96,8 @@ def test_a_moved_group_skips_nothing_and_is_not_rewound(untidy):
     untidy.commit("leaving", "events", {0: 1, 1: 3})
     [group] = untidy.run("group", "lag", "leaving", "-o", "json").json["groups"]
     move = {"group": "arriving", "read": "events", "since": group["oldest_unread_time"]}
+    untidy.commit("arriving", "events", {0: 4, 1: 4})  # from a trial
+    untidy.play("move-group-to-cluster", "--approve", **move | {"since": "2999-01-01T00:00:00"}, code=1)
     untidy.play("move-group-to-cluster", "--approve", **move)
     assert untidy.committed("arriving") == {("events", 0): 1, ("events", 1): 1}
 
