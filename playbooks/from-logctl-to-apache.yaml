@@ -18,7 +18,7 @@ steps:
     check: size(brokers) == 1 && cluster.offline_partitions == 0
     otherwise: only a single node without offline partitions can change its engine; see `logctl node switch-engine`
   - name: change the engine, unless Apache Kafka runs already
-    for_each: ${versions.filter(v, v.engine != 'apache').map(v, v.node)}
+    for_each: ${node_versions.filter(v, v.engine != 'apache').map(v, v.node)}
     steps:
       - name: read the data folder
         run: "${['logctl', 'node', 'status', '--output=json'] + (data == null ? [] : ['--data=' + data])}"
@@ -56,7 +56,7 @@ steps:
             hosts: ${host}
             deadline: 2m
       - name: Apache Kafka answers at the node's address
-        until: versions.exists(v, v.engine == 'apache') || status.all(h, status[h].output == '')
+        until: node_versions.exists(v, v.engine == 'apache') || status.all(h, status[h].output == '')
         deadline: 2m
   - name: every partition has a leader
     until: size(brokers) == 1 && cluster.offline_partitions == 0

@@ -64,7 +64,7 @@ steps:
     with: {preferred: true, everywhere: true}
   - name: the nodes of each engine report one version
     check: >-
-      ['logctl', 'apache'].all(e, size(versions.filter(v, v.engine == e).map(v, v.version).distinct()) <= 1)
+      ['logctl', 'apache'].all(e, size(node_versions.filter(v, v.engine == e).map(v, v.version).distinct()) <= 1)
     otherwise: some nodes were not upgraded; `logctl node list -o wide` shows their versions
   - name: raise the feature levels
     change: cluster feature-upgrade

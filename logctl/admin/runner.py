@@ -41,7 +41,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, o
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
-from logctl.admin.effects.assessment import assess
+from logctl.admin.effects.assessment import assess, with_safeguards
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.journal.team_topics import discover_ahead, may_be_shared
 from logctl.admin.plugins import hooks, service_commands
@@ -255,11 +255,7 @@ def _planned(operation: Operation, snapshot: Snapshot, session: Session) -> Plan
     for kind in plan_kinds(plan):
         if kind.check_new_plan:
             plan = kind.check_new_plan(plan, session)
-    if any(kind.name in ("replicas", "min-isr") for kind in plan_kinds(plan)):
-        from logctl.admin.effects.writable_moves import with_lowered_minimums
-
-        plan = with_lowered_minimums(plan, session)
-    return with_saved_deletions(plan, session)
+    return with_saved_deletions(with_safeguards(plan, session), session)
 
 
 def with_saved_deletions(plan: Plan, session: Session) -> Plan:

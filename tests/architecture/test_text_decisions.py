@@ -58,6 +58,7 @@ REPETITIONS = {
     "admin/changes/executor.py:_with_name": "the resource, and Kafka's name of the error",
     "admin/changes/preview.py:_is_named": "the resource",
     "admin/health/causes/listing.py:repeats_finding": "a finding that a cause quotes",
+    "admin/playbooks/account.py:advise": "the command that continues the run",
     "admin/playbooks/planning.py:consequences": "a warning of the plan",
     "admin/playbooks/remote_access.py:_answers": "the host",
     "services/registry/admin/listing.py:": "the field",

@@ -109,7 +109,7 @@ def _version_facts(session: Session) -> list[VersionFacts]:
     fact=[
         SnapshotFact("brokers", BrokerFacts, ("topics", "log_dirs", "quorum"), _broker_facts),
         SessionFact("certificates", CertificateFacts, _certificate_facts),
-        SessionFact("versions", VersionFacts, _version_facts),
+        SessionFact("node_versions", VersionFacts, _version_facts),
     ],
 )
 def list_(session: Session) -> View:

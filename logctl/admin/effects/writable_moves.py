@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, SnapshotRequest, merged
-from logctl.admin.configs.changes import ConfigArguments, alter_settings, config_arguments
+from logctl.admin.configs.changes import ConfigArguments, alter_settings, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.effects.topic_reader import TopicReader
@@ -98,7 +98,7 @@ def _is_ignored(session: Session) -> bool:
 
 def _config_step(values: Mapping[str, str]) -> Step:
     edits = [config_arguments(Entity("topic", topic), {SETTING: value}) for topic, value in values.items()]
-    return Step("config.change", f"set {SETTING}", ConfigArguments(each=edits))
+    return Step(change_settings.name, f"set {SETTING}", ConfigArguments(each=edits))
 
 
 def _ruled_steps(step: Step, session: Session) -> Iterator[Step]:
@@ -107,16 +107,21 @@ def _ruled_steps(step: Step, session: Session) -> Iterator[Step]:
         yield _config_step({topic: entry["lowered"] for topic, entry in step.arguments["topics"].items()})
 
 
+def _broken_rules(lowered: Lowerings, plan: Plan, session: Session) -> Sequence[str]:
+    from logctl.admin.effects.broken_rules import broken_rules
+
+    alone = Plan(plan.title, steps=(lowering_step(lowered),), cluster_id=plan.cluster_id, wants=plan.wants)
+    return rules_check(session, alone, lambda rules: broken_rules(rules, alone, session)).broken
+
+
 def _obstacles(lowered: Lowerings, plan: Plan, session: Session) -> dict[str, str]:
     """Return why the minimum cannot be lowered, by topic. A read-only session plans for another login."""
-    from logctl.admin.effects.broken_rules import broken_rules
 
     obstacles, cluster = dict[str, str](), session.cluster
     if not session.target.override_rules:
-        alone = Plan(plan.title, steps=(lowering_step(lowered),), cluster_id=plan.cluster_id, wants=plan.wants)
-        for sentence in rules_check(session, alone, lambda rules: broken_rules(rules, alone, session)).broken:
-            reason = f"the site's rules forbid that without --override-rules ({sentence})"
-            obstacles |= {topic: reason for topic in lowered if sentence.startswith(f"topic {topic} ")}
+        for topic in lowered if _broken_rules(lowered, plan, session) else ():
+            for sentence in _broken_rules({topic: lowered[topic]}, plan, session):
+                obstacles[topic] = f"the site's rules forbid that without --override-rules ({sentence})"
     edits = {Entity("topic", topic): {SETTING: entry["lowered"]} for topic, entry in lowered.items()}
     for (_, topic), error in alter_settings(cluster, edits, session.deadline, dry=True).items():
         if isinstance(error, AccessDenied):

@@ -18,7 +18,7 @@ from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved, me
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
 from logctl.admin.contexts.session import Session
-from logctl.admin.effects.writable_moves import with_lowered_minimums
+from logctl.admin.effects.assessment import with_safeguards
 from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
@@ -165,7 +165,7 @@ class PlaybookPlanner:
         snapshot = self.projection.observe(wants)
         plan = operation.plan(snapshot)
         plan = plan._replace(cluster_id=plan.cluster_id or snapshot.cluster_id)
-        plan = self.projection.assess(with_lowered_minimums(plan, self._session))
+        plan = self.projection.assess(with_safeguards(plan, self._session))
         if validates and not self._unforeseen and not (self._projected and can_affect(self.projection.after, wants)):
             doubts = validate_plan(plan, self._session)
             plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))
