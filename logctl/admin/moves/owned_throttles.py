@@ -39,8 +39,9 @@ from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, StalePlan
 
+_RIGHT_HINT: Final = "a throttle needs AlterConfigs there; add --throttle none to move replicas without a throttle"
 SET_THROTTLES: Final = "throttles.set"
 _OWN: Final = "rates"
 _PATIENCE_S: Final = 3.0
@@ -137,7 +138,7 @@ def claim_of(
         if Entity(kind, name) not in before:
             raise OperationFailed(
                 f"the replication throttles of {kind} {name} cannot be read",
-                "a throttle needs AlterConfigs there; add --throttle none to move replicas without a throttle",
+                _RIGHT_HINT,
             )
         return {setting: before[Entity(kind, name)][setting] for setting in settings}
 
@@ -192,7 +193,11 @@ def set_throttles(session: Session, arguments: SetThrottlesArguments, dry: bool)
                 "plan the reassignment again",
             )
         edits[entity] = dict.fromkeys(before, rate)
-    apply_edits(cluster, edits, deadline, dry)
+    try:
+        apply_edits(cluster, edits, deadline, dry)
+    except AccessDenied as error:
+        error.hint = _RIGHT_HINT
+        raise
     if not dry:
         _await_replacement(cluster, claim, earlier, deadline)
     return {claim.resource: None}

@@ -120,6 +120,7 @@ def test_a_user_who_may_not_lower_the_minimum_must_accept_that_writes_stop(untid
     properties = (untidy.data / "tls" / "admin.properties").read_text()
     (login := tmp_path / "mover.properties").write_text(properties.replace('"admin"', '"mover"'))
     command = "topic", "set-rf", topic, 3, "-y", "--throttle", "none", "--command-config", login
+    assert "--throttle none" in untidy.run(*command, "--allow", "min-isr", "--throttle", "auto", code=None).err
     assert "AlterConfigs" in untidy.run(*command, code=5).err
     assert state(untidy, topic) == (1, None)
     assert "will refuse writes" in untidy.run(*command, "--allow", "min-isr").err
