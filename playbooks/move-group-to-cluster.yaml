@@ -5,7 +5,8 @@ description: |
   Run against the new cluster. Offsets differ there, so the group starts at the time of its oldest unread record. Once
   the group is stopped, `logctl group lag GROUP -o json` on the old cluster gives that time as oldest_unread_time. Do
   not use TIME-LAG, which is rounded. If the lag is 0, take a time shortly before the group was stopped. No record is
-  skipped if the copies have the timestamps of the originals; some are read again.
+  skipped if the copies have the timestamps of the originals; some are read again. oldest_unread_time is
+  null if a partition has no commit: then take a time before that partition's first unread record.
 
   Offsets that the group has in the new cluster, such as those of a trial, are replaced. If the journal has a finished
   run with the same parameters, they stay unless `overwrite` is true. A group whose offsets are translated by

@@ -11,6 +11,12 @@ description: |
 parameters:
   user: {type: text, description: The user name of the service., check: "value != '*' && !value.startsWith('User:')"}
 steps:
+  - name: ${user} exists, or was removed by an earlier run
+    when: >-
+      !users.exists(u, u.name == user) && !quotas.exists(q, q.user == user)
+      && !runs.exists(r, r.playbook == 'offboard-service' && r.parameters.user == user)
+    check: acls.exists(a, a.principal == 'User:' + user)
+    otherwise: no password, ACL or quota names ${user}; see `logctl user list`
   - name: ${user} is neither your own login nor a super user
     check: access.principal != 'User:' + user && (access.super_users == null || !('User:' + user in access.super_users))
     otherwise: ${user} is your own login, or is in super.users; log in as another user, or change that setting first
@@ -35,6 +41,18 @@ steps:
       token in `logctl token list --owner User:${user}`, or use the playbook lock-out-credential
   - name: confirm that the service is stopped
     approve: Is every client of ${user} stopped for good, batch jobs included?
+  - name: ${user} has not connected meanwhile
+    check: "!clients.exists(c, c.user == user && c.connections != null && c.connections > 0)"
+    otherwise: ${user} is still connected; stop the clients that `logctl cluster clients --user ${user}` shows
+  - name: the groups of ${user} still have no members
+    when: access.has_acls
+    check: >-
+      acls.filter(a, a.principal == 'User:' + user && a.resource_type == 'group' && a.permission == 'allow')
+      .filter(a, !acls.exists(b, b.resource_type == 'group' && b.resource_name == a.resource_name
+        && b.principal != a.principal))
+      .all(a, !groups.exists(g, g.state != 'Empty'
+        && (g.name == a.resource_name || a.pattern_type == 'prefixed' && g.name.startsWith(a.resource_name))))
+    otherwise: a group in `logctl acl list --principal User:${user}` still has members; stop its consumers
   - name: expire the delegation tokens of ${user}
     when: access.has_tokens
     for_each: ${tokens.filter(t, t.owner == 'User:' + user).map(t, t.name)}

@@ -7,7 +7,8 @@ description: |
 
   Partitions whose only replica was on the lost broker cannot be copied. The playbook then repairs all other partitions,
   names the lost partitions, and exits with 4. Until they have a leader or are deleted, the lost broker stays
-  registered and keeps its vote; `logctl cluster quorum-remove` takes the vote earlier.
+  registered and keeps its vote; `logctl cluster quorum-remove` takes the vote earlier. A repetition is refused
+  until then.
 parameters:
   dead: {type: broker, description: The id of the broker that is lost.}
   new: {type: broker, description: The id of the replacement broker.}

@@ -35,6 +35,13 @@ steps:
         otherwise: >-
           ${topic} was written within ${quiet}, or its last write is unknown; see `logctl topic describe ${topic}`. Stop
           the producers and wait, or lower the parameter quiet
+      - name: the last commits in ${topic} can be read
+        check: >-
+          topic_usage.exists(t, t.name == topic && t.readers_complete
+          && t.readers.all(r, r.running || r.last_commit_ms != null))
+        otherwise: >-
+          it is unknown when ${topic} was last read. That needs Describe on all groups and Read on __consumer_offsets;
+          see `logctl topic describe ${topic}`
       - name: no group has read ${topic} for ${quiet}
         check: >-
           topic_usage.exists(t, t.name == topic && t.readers_complete
@@ -53,7 +60,9 @@ steps:
       - name: wait ${grace} for clients that still need ${topic}
         pause: ${grace}
       - name: confirm the deletion
-        approve: Delete ${topic} with all its records? Answer no if a client has failed in the grace period.
+        approve: >-
+          Delete ${topic} with all its records? If a client has failed, answer no, and reopen the topic with
+          `logctl playbook rollback`.
       - name: lift the block, so that a backup store can save ${topic}
         when: access.has_acls
         change: acl revoke
@@ -70,8 +79,13 @@ steps:
         with: {topics: ["${topic}"]}
       - name: remove the ACLs that name ${topic}
         when: access.has_acls
-        change: acl revoke
-        with: {topic: ["${topic}"]}
+        for_each: >-
+          ${acls.filter(a, a.resource_type == 'topic' && a.resource_name == topic && a.pattern_type == 'literal')
+          .map(a, a.principal).distinct()}
+        steps:
+          - name: remove the ACLs of ${item}
+            change: acl revoke
+            with: {topic: ["${topic}"], principal: ["${item}"], deny_principal: ["${item}"]}
   - name: ${topic} is gone
     until: "!topics.exists(t, t.name == topic)"
     deadline: 30s

@@ -27,9 +27,12 @@ class ConfirmedWork:
         self._resources: dict[tuple[str, str], set[str]] = {}
         """The names of the confirmed resources, by command and action."""
         self._deferred_commands: set[str] = set()
+        self._own_acls: set[str] = set()
+        """The ACLs that the plan adds. Their removal by a later step cannot be planned before they exist."""
         for step in planned:
             if step.command is not None and step.plan is not None:
                 self.add(step.command, step.plan)
+                self._own_acls.update(name for (kind, name), _, after in step.plan.changes if kind == "acl" and after)
             elif step.command is not None:
                 self._deferred_commands.add(shown(step.command))
 
@@ -43,7 +46,7 @@ class ConfirmedWork:
     def unplanned(self, command: ChangeStep, plan: Plan) -> list[str]:
         """Return the sentences of the plan's harmful steps that were not confirmed."""
         command_text = shown(command)
-        named = _argument_names(command) if command_text in self._deferred_commands else None
+        named = _argument_names(command) | self._own_acls if command_text in self._deferred_commands else None
         sentences = []
         for step in filter(_is_harmful, plan.steps):
             confirmed = self._resources.get((command_text, step.action), named)

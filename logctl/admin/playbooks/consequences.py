@@ -42,6 +42,10 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
         if id(step) in chosen:
             assessed = _assessed(plan._replace(changes=changes), earlier_changes, session)
             assessed = _without_removed_leftovers(assessed, plan, earlier_steps, session)
+            new_users = {name for (kind, name), _, after in earlier_changes if kind == "user" and after}
+            known += (
+                entry for entry in assessed if entry.kind == "unknown-user" and new_users >= {*entry.fields["users"]}
+            )
             consequences = [entry for entry in assessed if entry not in known]
             known += consequences
             if consequences and _builds_on(earlier_changes, plan, new_topics):

@@ -152,8 +152,8 @@ def default_title(kind: StepKind) -> str:
 
 def step_label(key: str) -> str:
     """Return a step's key as operators read it: '3.1 (broker 2)' for '3.broker=2.1'."""
-    items = [name if noun == ITEM else f"{noun} {name}" for noun, name in _LOOP_ITEM.findall(key)]
-    return f"{_LOOP_ITEM.sub('', key)} ({', '.join(items)})" if items else key
+    items = [name if noun == ITEM else f"{noun} {name}" for noun, name in _LOOP_ITEM.findall(key) if name]
+    return _LOOP_ITEM.sub("", key) + (f" ({', '.join(items)})" if items else "")
 
 
 def kind_name(kind: StepKind) -> str:

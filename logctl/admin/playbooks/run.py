@@ -268,8 +268,10 @@ class PlaybookRun:
                 raise _EndRun(key, error, rolls_back=True) from None
             if step.on_failure != CONTINUE or self._session.deadline.cancelled:
                 raise
-            title = self._step_records[key].title if key in self._step_records else f"step {step_label(key)}"
-            self._failures.append(f"{title}: {error.message}")
+            failed = (record for record in reversed(self._step_records.values()) if record.error == error.message)
+            record = self._step_records.get(key) or next(failed, PlaybookStepRecord(key, kind_name(step.kind), FAILED))
+            place = "" if record.key == key else f"step {step_label(record.key)}, "
+            self._failures.append(f"{place}{record.title}: {error.message}")
 
     def _step(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         if self._session.deadline.cancelled:
@@ -330,7 +332,7 @@ class PlaybookRun:
             yield PlaybookRetries(key, f"{failed}; trying again in {step.retry_delay_s:g} s")
             self._now(step.retry_delay_s).deadline.pause(step.retry_delay_s)
             if self._session.deadline.cancelled:
-                raise Cancelled(f"the playbook run was cancelled between two attempts of step {key}")
+                raise Cancelled(f"the playbook run was cancelled between two attempts of step {step_label(key)}")
 
     def _note(self, record: PlaybookStepRecord, *sentences: str) -> PlaybookStepChanged:
         self._writes.step(record)
@@ -433,8 +435,8 @@ class PlaybookRun:
     def _refuse_higher_risk(self, plan: Plan, key: str) -> None:
         if plan.risk > self._risk:
             raise StalePlan(
-                f"the cluster has changed: the risk of playbook step {key} is now {plan.risk.name.lower()}, "
-                "higher than the plan showed, so the step was not started",
+                f"the cluster has changed: the risk of playbook step {step_label(key)} is now "
+                f"{plan.risk.name.lower()}, higher than the plan showed, so the step was not started",
                 "run `logctl playbook resume` to review and confirm the remaining steps",
             )
 
@@ -446,8 +448,10 @@ class PlaybookRun:
         ask, work = self._front.confirm_unplanned, with_units("; ".join(sentences))
         if ask is None:
             yield PlaybookWarns(key, f"the plan did not show this change: {work}")
-        elif not ask(f"The confirmed plan did not show this change of step {key}: {work}. Go ahead?"):
-            raise StepDeclined(f"playbook step {key} was not started, because this change was not confirmed: {work}")
+        elif not ask(f"The confirmed plan did not show this change of step {step_label(key)}: {work}. Go ahead?"):
+            raise StepDeclined(
+                f"playbook step {step_label(key)} was not started, because this change was not confirmed: {work}"
+            )
         run.session.deadline.renew()
         self._confirmed.add(command, run.plan)
         self._writes.unplanned(key, sentences)

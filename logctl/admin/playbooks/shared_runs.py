@@ -55,7 +55,7 @@ def _own_playbook(record: PlaybookRecord, name: str | None) -> Playbook | None:
         playbook = open_playbook(name)
         if text_digest(playbook.text) != record.digest:
             raise UsageError(
-                f"{name} differs from the playbook {record.name} of run {record.run_id}",
+                f"{name} differs from the version of playbook {record.name} with which run {record.run_id} began",
                 "give the same version of the file, without any edit; a ready-made playbook of another release can "
                 "instead be run anew",
             )
@@ -120,10 +120,14 @@ def repeated_run(session: Session, playbook: Playbook, values: Mapping[str, Any]
     if same and same[-1].state in (INTERRUPTED, RUNNING):
         same[-1].is_repeated = True
         return same[-1]
-    session.front_end.warn(
-        f"run {unfinished[-1].run_id} of this playbook is unfinished, so the new run starts from that run's changes; "
-        f"`logctl playbook rollback {unfinished[-1].run_id}` undoes them"
-    )
+    other = unfinished[-1]
+    if other.parameters_digest == wanted[2]:
+        session.front_end.warn(
+            f"run {other.run_id} of this playbook is unfinished, so the new run starts from that run's changes; "
+            f"`logctl playbook rollback {other.run_id}` undoes them"
+        )
+    else:
+        session.front_end.note(f"run {other.run_id} of this playbook, with other parameters, is unfinished")
     return None
 
 

@@ -64,7 +64,9 @@ def wait_for_condition(session: Session, kind: CheckStep, key: str, variables: P
             otherwise = "" if kind.otherwise is None else shown(seen.filled(kind.otherwise, with_time(session)))
             unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
             values = f" (last seen: {obstacle})" if obstacle else ""
-            raise OperationFailed(f"{otherwise or unmet}{values}", kind.condition.where)
+            raise OperationFailed(
+                f"{otherwise or unmet}{values}", "" if otherwise else f"the condition is at {kind.condition.where}"
+            )
         if obstacle and obstacle != last_seen and patience.elapsed_s >= next_report_s:
             last_seen, next_report_s = obstacle, patience.elapsed_s + _REPORT_EVERY_S
             yield PlaybookSees(key, f"waiting: {obstacle}")

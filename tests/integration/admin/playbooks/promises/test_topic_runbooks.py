@@ -90,7 +90,9 @@ def test_a_late_record_stops_the_move_and_offsets_in_the_new_topic_stay(untidy, 
 
 
 def retire(untidy, topic, **options):
-    return untidy.play("retire-topic", "--approve", topic=topic, grace="1ms", **options)
+    done = untidy.play("retire-topic", "--approve", topic=topic, grace="1ms", **options)
+    assert "did not show" not in done.err
+    return done
 
 
 @pytest.fixture

@@ -85,6 +85,7 @@ def test_a_user_with_both_mechanisms_gets_a_new_password_without_downtime(untidy
 def test_a_service_gets_only_its_topics_and_leaves_only_its_data(untidy, user):
     acls = acls_of(untidy)
     onboard(untidy, user, reads="ordres", code=1)
+    untidy.play("offboard-service", "--approve", user=f"{user}-mistyped", code=1)
     assert not can_log_in(untidy, user)
     onboard(untidy, user, reads="orders,prices", writes="orders")
     onboard(untidy, user, "ignored", reads="orders,prices", writes="orders", rate="1MiB")
@@ -100,6 +101,9 @@ def test_a_service_gets_only_its_topics_and_leaves_only_its_data(untidy, user):
     token, own_token = new_token(untidy, user, "--renewer", "User:admin"), new_token(untidy, user)
     assert "token expire" in untidy.play("offboard-service", "--approve", user=user, code=1).err
     run_as(untidy, login(untidy, user), "token", "expire", "-y", token_id(own_token))
+    untidy.play("offboard-service", user=user, code=5)
+    with untidy.live_clients(user=user, group=user):  # the service comes back while the approval is open
+        untidy.run("playbook", "resume", "last", "-y", "--approve", code=1)
     offsets, granted = untidy.committed(user), acls_of(untidy)
     assert "leaves behind" not in untidy.play("offboard-service", "--approve", user=user).err
     untidy.run("playbook", "rollback", "last", "-y", code=None)
