@@ -38,7 +38,7 @@ class RemoteRollingArguments(RollingArguments):
 class RestartServiceArguments(RemoteRollingArguments):
     since: str
     command: list[str]
-    expected: NotRequired[ExpectedChange]
+    expected: NotRequired[ExpectedChange | None]
 
 
 def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
@@ -192,11 +192,10 @@ def _restart_step(
 ) -> Step:
     since = nodes.runs[host.name]
     rolling = nodes.arguments(host)
-    arguments = RestartServiceArguments(**rolling, since=since, command=list(command))
+    arguments = RestartServiceArguments(**rolling, since=since, command=list(command), expected=expected)
     first = f"run `{shlex.join(command)}`{' as root' if host.sudo else ''}, " if command else ""
     sentence = f"{first}restart {nodes.name(host)}, and wait until its replicas are in sync"
     if expected is not None:
-        arguments["expected"] = expected
         sentence += f"; check that its {expected['subject']} is new"
     return Step(restart_service.name, sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
 
@@ -231,6 +230,6 @@ def _restarting(session: Session, arguments: RestartServiceArguments) -> Running
     with machines_of(session) as nodes:
         service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
         outcomes = yield from rolled(session.cluster, _resource(name, since), service, arguments, session.deadline)
-        if "expected" in arguments:
-            verify_change(session, nodes, service.host, arguments["expected"])
+        if expected := arguments.get("expected"):
+            verify_change(session, nodes, service.host, expected)
         return outcomes
