@@ -229,6 +229,7 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
     [row] = csv.DictReader(io.StringIO(logctl("group", "lag", group, "-o", "csv").out))
     assert row.pop("metadata").startswith("noted")  # librdkafka has been seen to add a zero byte
     assert int(row.pop("time_lag")) >= 0
+    assert row.pop("oldest_unread_time") == outcome["groups"][0]["oldest_unread_time"]
     assert int(row.pop("offsets_expire")) == outcome["groups"][0]["offsets_expiry"]["at_ms"]
     assert row == {
         "group": group, "topic": pair, "partition": "0", "committed": "1", "start": "0", "end": "3", "log_end": "3",
