@@ -9,7 +9,7 @@ description: |
   null if a partition has no commit: then take a time before that partition's first unread record.
 
   Offsets that the group has in the new cluster, such as those of a trial, are replaced. If the journal has a finished
-  run with the same parameters, they stay unless `overwrite` is true. A group whose offsets are translated by
+  run with the same topic and time, they stay unless `overwrite` is true. A group whose offsets are translated by
   `logctl mirror`, or by MirrorMaker with sync.group.offsets.enabled, does not need this playbook.
 parameters:
   group: {type: group, description: The consumer group.}
@@ -18,9 +18,9 @@ parameters:
   overwrite: {type: boolean, description: Replace the offsets also in a repeated run., default: false}
 steps:
   - name: ${since} is in the past
-    when: since.matches('^[0-9-]+T[0-9:.]+Z?$')
-    check: since < time_text(now_ms + to_ms('1m'))
-    otherwise: ${since} UTC is in the future, so ${group} would skip all its unread records; give the time in UTC
+    when: since.matches('^[0-9]{4}-')
+    check: to_ms(since) < now_ms + to_ms('1m')
+    otherwise: ${since} is in the future, so ${group} would skip all its unread records; give the time in UTC
   - name: the new cluster has the topics
     check: read.all(name, topics.exists(t, t.name == name))
     otherwise: some of the topics are not in this cluster; check their names with `logctl topic list`
@@ -28,9 +28,10 @@ steps:
     approve: Is every consumer of ${group} on the old cluster stopped?
   - name: set the offsets, unless an earlier run has
     for_each: ${read}
-    when: >-
+    where: >-
       overwrite || !runs.exists(r, r.playbook == 'move-group-to-cluster' && r.state == 'done'
-      && r.parameters.group == group && r.parameters.read == read && r.parameters.since == since)
+      && r.parameters.group == group && item in r.parameters.read && (r.parameters.since == since
+      || [since, r.parameters.since].all(t, t.matches('^[0-9]{4}-')) && to_ms(r.parameters.since) == to_ms(since)))
     steps:
       - name: group ${group} has no members here
         until: "!groups.exists(g, g.name == group && g.state != 'Empty')"

@@ -77,15 +77,24 @@ steps:
       - name: delete ${topic}
         change: topic delete
         with: {topics: ["${topic}"]}
-      - name: remove the ACLs that name ${topic}
+      - name: remove the allow ACLs that name ${topic}
         when: access.has_acls
         for_each: >-
-          ${acls.filter(a, a.resource_type == 'topic' && a.resource_name == topic && a.pattern_type == 'literal')
-          .map(a, a.principal).distinct()}
+          ${acls.filter(a, a.resource_type == 'topic' && a.resource_name == topic && a.pattern_type == 'literal'
+          && a.permission == 'allow').map(a, a.principal).distinct()}
         steps:
-          - name: remove the ACLs of ${item}
+          - name: remove the allow ACLs of ${item}
             change: acl revoke
-            with: {topic: ["${topic}"], principal: ["${item}"], deny_principal: ["${item}"]}
+            with: {topic: ["${topic}"], principal: ["${item}"]}
+      - name: remove the deny ACLs that name ${topic}
+        when: access.has_acls
+        for_each: >-
+          ${acls.filter(a, a.resource_type == 'topic' && a.resource_name == topic && a.pattern_type == 'literal'
+          && a.permission == 'deny').map(a, a.principal).distinct()}
+        steps:
+          - name: remove the deny ACLs of ${item}
+            change: acl revoke
+            with: {topic: ["${topic}"], deny_principal: ["${item}"]}
   - name: ${topic} is gone
     until: "!topics.exists(t, t.name == topic)"
     deadline: 30s

@@ -17,6 +17,9 @@ from logctl.common.errors import UsageError
 
 def _to_ms(value: str | datetime) -> int:
     """Return a duration or a time in milliseconds. CEL's own duration() has no unit for days."""
+    if isinstance(value, str) and value[4:5] == "-":
+        value = datetime.fromisoformat(value)
+        value = value if value.tzinfo else value.replace(tzinfo=UTC)
     return round((value.timestamp() if isinstance(value, datetime) else parse_duration_s(value)) * 1000)
 
 
@@ -36,7 +39,9 @@ class Function(NamedTuple):
 
 FUNCTIONS: Final[Mapping[str, Function]] = {
     "now": Function(lambda: datetime.now(UTC), "now()", "the current time as a CEL timestamp"),
-    "to_ms": Function(_to_ms, "to_ms('7d')", "the milliseconds of a duration, or of a timestamp since 1970"),
+    "to_ms": Function(
+        _to_ms, "to_ms('7d')", "the milliseconds of a duration, or since 1970 of a timestamp or an ISO 8601 time"
+    ),
     "to_bytes": Function(_to_bytes, "to_bytes('10GiB')", "the bytes of a size"),
     "size_text": Function(size_text, "size_text(1536)", "bytes as text, such as `1.5 KiB`"),
     "duration_text": Function(duration_text, "duration_text(90000)", "milliseconds as text, such as `1 min 30 s`"),

@@ -7,6 +7,7 @@ cluster chooses the brokers of new partitions, so the projection assumes a round
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
 
 from logctl.admin.changes.operation import Plan, overlaid
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, SnapshotRequest, State, Topic, observe
@@ -16,6 +17,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.effects.assessment import assess_from
 from logctl.admin.effects.forecast import TopicForecast
 from logctl.admin.effects.topic_reader import TopicReader
+from logctl.admin.users import users
 from logctl.client.admin.configs import Config, Entity, Layer
 from logctl.wire.primitives import ZERO_UUID
 
@@ -57,6 +59,8 @@ class Projection:
         entities = (entity for entity in wants.settings if entity in snapshot.settings or self._new_topic(entity))
         changed = snapshot.states.keys() & self.after.keys()
         states = {resource: overlaid(snapshot.states[resource], self.after[resource]) for resource in changed}
+        if listed := snapshot.states.get(users.EVERY):
+            states[users.EVERY] = {**listed, "users": self._users(listed["users"])}
         return snapshot._replace(
             topics=topics,
             names=tuple(dict.fromkeys((*snapshot.names, *topics))) if snapshot.names else (),
@@ -64,6 +68,15 @@ class Projection:
             settings={entity: self.settings(entity, snapshot.settings.get(entity, ())) for entity in entities},
             states={**snapshot.states, **states},
         )
+
+    def _users(self, seen: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the users as they will be, each with its mechanisms."""
+        projected = dict(seen)
+        for name, after in ((name, after) for (kind, name), after in self.after.items() if kind == "user"):
+            mechanisms = (overlaid(projected.pop(name, None), after) or {}).get("mechanisms", {})
+            if kept := {mechanism: count for mechanism, count in mechanisms.items() if count}:
+                projected[name] = {"mechanisms": kept}
+        return projected
 
     def _remaining(self, brokers: Iterable[int]) -> list[int]:
         return [broker for broker in brokers if self.after.get(Resource("broker", str(broker)), {}) is not None]

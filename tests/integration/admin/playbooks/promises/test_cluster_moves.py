@@ -97,12 +97,12 @@ def test_a_moved_group_skips_nothing_and_is_not_rewound(untidy):
     [group] = untidy.run("group", "lag", "leaving", "-o", "json").json["groups"]
     move = {"group": "arriving", "read": "events", "since": group["oldest_unread_time"]}
     untidy.commit("arriving", "events", {0: 4, 1: 4})  # from a trial
-    untidy.play("move-group-to-cluster", "--approve", **move | {"since": "2999-01-01T00:00:00"}, code=1)
+    untidy.play("move-group-to-cluster", "--approve", **move | {"since": "2999-01-01T00:00:00+02:00"}, code=1)
     untidy.play("move-group-to-cluster", "--approve", **move)
     assert untidy.committed("arriving") == {("events", 0): 1, ("events", 1): 1}
 
     untidy.commit("arriving", "events", {0: 4})
-    untidy.play("move-group-to-cluster", "--approve", **move)
+    untidy.play("move-group-to-cluster", "--approve", **move | {"since": move["since"].removesuffix("Z")})
     assert untidy.committed("arriving") == {("events", 0): 4, ("events", 1): 1}
     with untidy.live_clients("events", group="arriving"):
         untidy.play("move-group-to-cluster", "--approve", **move)

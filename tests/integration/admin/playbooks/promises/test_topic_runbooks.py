@@ -114,6 +114,9 @@ def test_a_topic_in_use_is_not_blocked(untidy, unused):
 
 @pytest.mark.judges("retire-topic")
 def test_a_topic_is_blocked_reopened_and_then_deleted_with_its_acls(untidy, unused):
+    for option in ("--principal=User:reader", "--principal=User:other", "--deny-principal=User:banned"):
+        untidy.run("acl", "grant", option, "--topic", unused, "--operation", "read", "-y")
+    untidy.settle()
     acls, own_acls = acls_of(untidy), acls_of(untidy, resource=unused)
     with at_approval(lambda: None, answer=False):
         retire(untidy, unused, code=5)
@@ -123,7 +126,7 @@ def test_a_topic_is_blocked_reopened_and_then_deleted_with_its_acls(untidy, unus
     with untidy.live_clients():
         with at_approval(lambda: None, answer=False):
             retire(untidy, unused, code=5)
-        untidy.run("playbook", "resume", "last", "--approve", "-y")
+        assert "did not show" not in untidy.run("playbook", "resume", "last", "--approve", "-y").err
         untidy.settle()
         untidy.play("retire-topic", topic=unused)
     assert unused not in untidy.metadata().topics

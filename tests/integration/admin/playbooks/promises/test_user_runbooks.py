@@ -81,6 +81,14 @@ def test_a_user_with_both_mechanisms_gets_a_new_password_without_downtime(untidy
     assert (can_log_in(untidy, user, "third"), can_log_in(untidy, user, "second", SHA_256)) == (True, False)
 
 
+def test_the_plan_of_a_rotation_deletes_only_a_password(untidy, user):
+    untidy.run("user", "create", user, "--mechanism", SHA_256, "--password", "env:NEW", env={"NEW": "first"})
+    untidy.settle()
+    given = "-p", f"user={user}", "-p", "password=env:NEW"
+    plan = untidy.run("playbook", "plan", "rotate-scram-password", *given, env={"NEW": "second"}).out
+    assert f"delete the {SHA_256} password" in plan
+
+
 @pytest.mark.judges("onboard-service", "offboard-service")
 def test_a_service_gets_only_its_topics_and_leaves_only_its_data(untidy, user):
     acls = acls_of(untidy)
