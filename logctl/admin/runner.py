@@ -41,7 +41,8 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, o
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
-from logctl.admin.effects.assessment import assess, with_safeguards
+from logctl.admin.effects.assessment import assess
+from logctl.admin.effects.safeguards import with_safeguards
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.journal.team_topics import discover_ahead, may_be_shared
 from logctl.admin.plugins import hooks, service_commands

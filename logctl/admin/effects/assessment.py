@@ -27,15 +27,6 @@ if TYPE_CHECKING:
 _Step = TypeVar("_Step", Step, Undo)
 
 
-def with_safeguards(plan: Plan, session: Session) -> Plan:
-    """Return a new plan with the steps that keep clients working while the plan runs. Raises Declined."""
-    if not any(kind.name in ("replicas", "min-isr") for kind in plan_kinds(plan)):
-        return plan
-    from logctl.admin.effects.writable_moves import with_lowered_minimums
-
-    return with_lowered_minimums(plan, session)
-
-
 def assess(plan: Plan, session: Session, wants: SnapshotRequest, seen: Snapshot) -> Plan:
     """Return the plan with its effects, risks and warnings in the present cluster. `seen` was just read for `wants`.
     Raises the refusal of a closed gate."""

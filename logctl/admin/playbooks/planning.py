@@ -18,7 +18,7 @@ from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved, me
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
 from logctl.admin.contexts.session import Session
-from logctl.admin.effects.assessment import with_safeguards
+from logctl.admin.effects.safeguards import with_safeguards
 from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
 from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
