@@ -7,6 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.operation import LOWER_MIN_ISR, RESTORE_MIN_ISR, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import ObservedStates, SnapshotRequest, merged
 from logctl.admin.configs.changes import ConfigArguments, alter_settings, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
@@ -57,7 +58,7 @@ def with_lowered_minimums(plan: Plan, session: Session) -> Plan:
     leftovers = {topic: left[topic] for step in earlier for topic in step.arguments["topics"] if topic in left}
     changes = [change for change in plan.changes if change.resource != MINIMUMS]
     if restored := leftovers | lowered:
-        restore = restoring_step(restored)._replace(risk=max(step.risk for step in (restoring_step({}), *earlier)))
+        restore = restoring_step(restored)._replace(risk=max((step.risk for step in earlier), default=Risk.SAFE))
         steps.insert(waves[-1] + 1 if waves else plan.steps.index(earlier[0]), restore)
         changes.append(Change(MINIMUMS, {}, {}))
         plan = plan._replace(wants=merged([plan.wants, SnapshotRequest(resources=(MINIMUMS,))]))

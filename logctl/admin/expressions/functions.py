@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.expressions.tokens import MACROS, closing, split_at, tokens_of
 from logctl.admin.listings.units import duration_text, size_text, time_text
+from logctl.client.positions import parse_time_ms
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
@@ -18,8 +19,7 @@ from logctl.common.errors import UsageError
 def _to_ms(value: str | datetime) -> int:
     """Return a duration or a time in milliseconds. CEL's own duration() has no unit for days."""
     if isinstance(value, str) and value[4:5] == "-":
-        value = datetime.fromisoformat(value)
-        value = value if value.tzinfo else value.replace(tzinfo=UTC)
+        return parse_time_ms(value)
     return round((value.timestamp() if isinstance(value, datetime) else parse_duration_s(value)) * 1000)
 
 

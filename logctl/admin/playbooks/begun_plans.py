@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.history import JournalledPlan, read_history
+from logctl.admin.journal.history import PARTLY, JournalledPlan, read_history
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.review import OnlyListed
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of
@@ -30,6 +30,6 @@ def taken_up(
         run = resumed_run(session, plan, Origin(command, resumes=plan.plan_id))
     except (OnlyListed, UsageError):
         return None
-    if plan.moves_replicas and plan.remaining and plan.outcome == "partly done" and not run.plan.steps:
+    if plan.moves_replicas and plan.remaining and plan.outcome == PARTLY and not run.plan.steps:
         return None  # the moves have missed their aim, which a new plan may reach
     return None if plan.is_foreign and record.is_repeated and run.plan.steps else run
