@@ -34,7 +34,7 @@ def guarded(shell: PlaybookShell, tmp_path: Path) -> Iterator[PlaybookShell]:
 def test_a_rehearsal_has_the_users_of_the_cluster(guarded: PlaybookShell) -> None:
     shell = guarded
     given = [word for name, value in PARAMETERS.items() for word in ("-p", f"{name}={value}")]
-    told = shell("playbook", "rehearse", "rotate-scram-password", *given).err
-    assert "the rehearsal of playbook rotate-scram-password completed" in told
+    printed = shell("playbook", "rehearse", "rotate-scram-password", *given).err
+    assert "the rehearsal of playbook rotate-scram-password completed" in printed
     [user] = shell.json("user", "list")["users"]
     assert [one["mechanism"] for one in user["credentials"]] == ["SCRAM-SHA-256"]

@@ -91,8 +91,8 @@ def test_a_full_disk_loses_the_old_records_of_one_topic(shell: PlaybookShell) ->
 
 
 def disk_used(shell: PlaybookShell) -> float:
-    told = shell("playbook", "run", shell.write("  - tell: ${brokers[0].disk_used}\n")).out
-    return float(told)
+    printed = shell("playbook", "run", shell.write("  - tell: ${brokers[0].disk_used}\n")).out
+    return float(printed)
 
 
 def test_the_manual_names_every_field_of_a_step() -> None:
@@ -124,7 +124,7 @@ def test_the_undo_of_a_change_that_had_nothing_to_do_does_not_run(shell: Playboo
 
 def test_topics_are_compacted(shell: PlaybookShell, name: str) -> None:
     shell("topic", "create", name, "--config", "cleanup.policy=compact")
-    told = shell("playbook", "run", "compact-now", "-p", f"compacted={name}", "-y").out
-    assert told.startswith(f"{name} has ")
+    printed = shell("playbook", "run", "compact-now", "-p", f"compacted={name}", "-y").out
+    assert printed.startswith(f"{name} has ")
     refused = shell("playbook", "plan", "compact-now", "-p", "compacted=none-of-these", code=1)
     assert "none-of-these" in refused.out

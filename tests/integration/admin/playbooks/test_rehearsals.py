@@ -57,6 +57,6 @@ def test_nothing_is_left_of_a_rehearsal_that_is_killed_or_interrupted(
 
 
 def test_steps_on_machines_are_named_and_not_done_in_a_rehearsal(shell: PlaybookShell) -> None:
-    told = shell("playbook", "rehearse", "from-logctl-to-apache", "-p", f"data={shell.home}/data").err
-    assert f"localhost: skipped the step `run logctl, down, --data={shell.home}/data" in told
-    assert "the rehearsal of playbook from-logctl-to-apache completed" in told
+    printed = shell("playbook", "rehearse", "from-logctl-to-apache", "-p", f"data={shell.home}/data").err
+    assert f"localhost: skipped the step `run logctl, down, --data={shell.home}/data" in printed
+    assert "the rehearsal of playbook from-logctl-to-apache completed" in printed
