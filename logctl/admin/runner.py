@@ -153,6 +153,9 @@ class ChangeRun:
             yield Unjournalled(
                 "LOGCTL_JOURNAL=off: this change is not in the audit journal, and cannot be resumed or undone"
             )
+        for kind in plan_kinds(self.plan):
+            if kind.before_steps:
+                kind.before_steps(self.plan, session)
         assessed = self.whole_plan._replace(consequences=self.plan.consequences)
         try:
             yield from execute(assessed, session, run_health_checks, recorder, self._left)
@@ -319,8 +322,8 @@ def _assessed(run: ChangeRun, wants: SnapshotRequest, seen: Snapshot) -> ChangeR
     steps = tuple(due.get(number, step) for number, step in enumerate(run.whole_plan.steps))
     run.whole_plan = run.plan._replace(steps=steps, changes=run.whole_plan.changes)
     for kind in () if run.origin.resumes else plan_kinds(run.plan):
-        if kind.check_history:
-            run.plan = kind.check_history(run.plan, run.session)
+        if kind.check_assessed:
+            run.plan = kind.check_assessed(run.plan, run.session)
     return run
 
 

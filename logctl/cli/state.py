@@ -145,7 +145,9 @@ def lint_command(
 
 @cluster_command
 @with_arguments_of(
-    "state", "apply", ("files", "delete", "parameters", "throttle", "allow", "set_passwords", "start_groups")
+    "state",
+    "apply",
+    ("files", "delete", "parameters", "throttle", "allow", "set_passwords", "start_groups", "on_drift"),
 )
 def plan_command(
     session: Session,

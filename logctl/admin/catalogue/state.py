@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, ThrottleOrDefault
 from logctl.admin.catalogue.topic_arguments import StartGroups
@@ -44,6 +44,13 @@ def apply(
         bool, Argument("Also set the declared passwords of existing users, which cannot be compared.")
     ] = False,
     start_groups: StartGroups = None,
+    on_drift: Annotated[
+        Literal["keep", "refuse", "revert"] | None,
+        Argument(
+            "What to do with values that were changed outside the files since the last apply. Default: revert, but on "
+            "a shared cluster -y refuses a revert that deletes records or gives back withdrawn access."
+        ),
+    ] = None,
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -61,4 +68,5 @@ def apply(
         pace_or_default(throttle, None, PER_BROKER, allow),
         set_passwords,
         start_groups or "empty",
+        on_drift,
     )

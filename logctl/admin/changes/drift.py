@@ -1,9 +1,42 @@
-"""The operator's choice about drift: values that logctl applied, and that another change has altered since."""
+"""Drift: values that logctl applied, and that another change has altered since."""
+
+from __future__ import annotations
 
 from enum import StrEnum
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.snapshot import Resource
+
+EXISTENCE: Final = "exists"
+"""The field that is set while a resource exists."""
 
 
 class OnDrift(StrEnum):
     KEEP = "keep"
     REFUSE = "refuse"
     REVERT = "revert"
+
+
+class Author(NamedTuple):
+    """The journalled change that has set a value."""
+
+    id: str
+    by: str
+    at: str
+    login: str | None = None
+
+
+class Difference(NamedTuple):
+    """A field whose value in the cluster differs from the state files of `owner`; None stands for no value. `where` is
+    the position of the resource's declaration."""
+
+    resource: Resource
+    field: str
+    present: str | None
+    declared: str | None
+    owner: str = ""
+    where: str = ""
+    author: Author | None = None
+    declaration: str = ""
+    """For an undeclared resource, the YAML that would declare the resource."""

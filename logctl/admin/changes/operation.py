@@ -21,11 +21,12 @@ from logctl.common.errors import LogctlError, UsageError
 from logctl.security.secrets import concealed
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.drift import Difference
     from logctl.admin.changes.effect import Effect
     from logctl.admin.changes.events import RunningAction
     from logctl.admin.changes.topic_transition import TopicTransition
 
-__all__ = ["Adoption", "Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
+__all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 
 
 RESTORE_THROTTLES: Final = "throttles.restore"
@@ -85,21 +86,17 @@ class Step(NamedTuple):
         return [str(self.arguments[EMPTIED_TOPIC])] if EMPTIED_TOPIC in self.arguments else []
 
 
-class Adoption(NamedTuple):
-    """State files declare the value that the journalled plan gave a field. `name` is 'KIND/RESOURCE/FIELD'."""
-
-    name: str
-    plan_id: str
-
-
 class StateFiles(NamedTuple):
-    """What a plan of state files has beyond other plans. Only the adoptions are stored."""
+    """What a plan of state files has beyond other plans. The first three fields are stored."""
 
-    declared: Mapping[Resource, Mapping[str, object] | None] = MappingProxyType({})
-    """The resources of the files, with their settings or limits."""
-    adoptions: tuple[Adoption, ...] = ()
-    reverts: tuple[Consequence, ...] = ()
-    """The warnings of journalled changes that the plan takes back."""
+    applied: Sequence[Mapping[str, Any]] = ()
+    """The last applied values that the plan changes (`journal/applied.py`)."""
+    forgotten: Sequence[str] = ()
+    """The names of the last applied values that the plan removes."""
+    on_drift: str | None = None
+    drift: tuple[Difference, ...] | None = None
+    """The drift that the plan reverts or keeps; None until a stored plan is compared again."""
+    consequences: tuple[Consequence, ...] = ()
     unprompted_refusal: LogctlError | None = None
 
 
@@ -181,8 +178,8 @@ class Plan(NamedTuple):
         """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
         later."""
         aims = dict(self.aims)  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
-        if self.state_files and self.state_files.adoptions:
-            aims["adoptions"] = [entry._asdict() for entry in self.state_files.adoptions]
+        if (files := self.state_files) and (files.applied or files.forgotten or files.on_drift):
+            aims["state_files"] = {"applied": files.applied, "forgotten": files.forgotten, "on_drift": files.on_drift}
         if self.assessed_warnings:
             aims["assessed_warnings"] = self.assessed_warnings
         document: dict[str, Any] = concealed(

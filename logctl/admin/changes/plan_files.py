@@ -13,7 +13,6 @@ from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, warning
 from logctl.admin.changes.operation import (
     PLAN_VERSION,
     STATE_FILES_TITLE,
-    Adoption,
     Change,
     Plan,
     Risk,
@@ -54,8 +53,7 @@ def plan_from(document: object, where: str) -> Plan:
     )
     identities = node["service_ids"]
     aims = dict(node["aims"].mapping()) if node["aims"].value else {}
-    adoptions = node["aims"]["adoptions"].each() if aims.pop("adoptions", None) else []
-    adopted = tuple(Adoption(entry["name"].text(), entry["plan_id"].text()) for entry in adoptions)
+    files = _state_files(node["aims"]["state_files"]) if aims.pop("state_files", None) else StateFiles()
     assessed = node["aims"]["assessed_warnings"].texts() if aims.pop("assessed_warnings", None) else ()
     return Plan(
         title=node["title"].text(),
@@ -70,8 +68,13 @@ def plan_from(document: object, where: str) -> Plan:
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
         aims=aims,
         assessed_warnings=assessed,
-        state_files=StateFiles(adoptions=adopted) if state_file_owners(node["title"].text()) else None,
+        state_files=files if state_file_owners(node["title"].text()) else None,
     ).with_implied_changes()
+
+
+def _state_files(node: _Node) -> StateFiles:
+    applied = [entry.mapping() for entry in node["applied"].each()]
+    return StateFiles(applied, node["forgotten"].texts(), node["on_drift"].text_or_none())
 
 
 def state_file_owners(title: str) -> list[str]:

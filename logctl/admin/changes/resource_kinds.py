@@ -62,8 +62,10 @@ class ResourceKind(NamedTuple):
     """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
     check_new_plan: Callable[[Plan, Session], Plan] | None = None
     """Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
-    check_history: Callable[[Plan, Session], Plan] | None = None
-    """Compares an assessed plan with the journal, unless the plan is resumed from there."""
+    check_assessed: Callable[[Plan, Session], Plan] | None = None
+    """Completes or refuses an assessed plan, unless the plan is resumed from the journal."""
+    before_steps: Callable[[Plan, Session], None] | None = None
+    """Records what a confirmed plan is about to do, in case its process is killed."""
     after_success: Callable[[Plan, Session], None] | None = None
     """Records what a plan has achieved, also a plan without steps."""
     check_aim: Callable[[Plan, Session], Iterable[Remains]] | None = None
@@ -91,7 +93,7 @@ class AddedConsequences(NamedTuple):
 
 _KAFKA: Final = {
     "acl": "logctl.admin.acls.kinds",
-    "state-files": "logctl.admin.state.reverts",
+    "state-files": "logctl.admin.state.drift_guard",
     "sharing": "logctl.admin.team.switch",
     "setting-names": "logctl.admin.configs.setting_names",
     "group": "logctl.admin.groups.kinds",

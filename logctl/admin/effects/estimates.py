@@ -22,8 +22,9 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
     The time that this takes does not count against the session's deadline.
 
     The consequences of a plan without steps are what remains of its aims."""
+    of_files = plan.state_files.consequences if plan.state_files else ()
     if not plan.steps:
-        return tuple(event.consequence for event in check_aims(plan, session))
+        return (*of_files, *(event.consequence for event in check_aims(plan, session)))
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
     estimators = dict.fromkeys(estimate for kind in dict.fromkeys(kinds) for estimate in _estimators(kind))
     consequences = [
@@ -33,8 +34,7 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         for consequence in _estimated(estimate, plan, session)
         if not warnings_only or consequence.severity is Severity.WARNING
     ]
-    reverts = plan.state_files.reverts if plan.state_files else ()
-    return tuple(sorted((*reverts, *consequences), key=lambda consequence: -consequence.severity))
+    return tuple(sorted((*of_files, *consequences), key=lambda consequence: -consequence.severity))
 
 
 def _estimators(kind: str) -> list[Estimator]:

@@ -76,6 +76,10 @@ class DeclarationStore(Generic[DeclarationT]):
         in_force = (entry for entry in entries if self._is_in_force(entry.declaration))
         return sorted(in_force, key=lambda entry: entry.declaration.name)
 
+    def outage(self, cluster: Cluster) -> LogctlError | None:
+        """Return why the shared declarations cannot be read."""
+        return _shared_table(cluster)[1]
+
     def add(self, cluster: Cluster, added: Sequence[DeclarationT]) -> list[StoredDeclaration[DeclarationT]]:
         """Store declarations, and drop those that are no longer in force. If a shared cluster does not take them,
         store them on this machine with a warning. Raises LogctlError."""

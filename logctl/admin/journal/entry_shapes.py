@@ -123,6 +123,7 @@ _INVOCATION: Final = {
     "pid": INT32,
     "command": prose,
     "login": prose,
+    "release": prose,
     "undoes": nullable(PLAN_ID),
     "part_of": nullable(matching(r"[0-9a-z]{10}:.{1,2000}")),
     "override_reason": nullable(prose),

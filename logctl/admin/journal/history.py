@@ -62,6 +62,8 @@ class JournalledPlan:
         self.command_config: str | None = planned.get("command_config")
         self.undoes: str | None = planned.get("undoes")
         self.part_of: str | None = planned.get("part_of")
+        self.release: str = planned.get("release", "")
+        """The version of logctl that made the plan; empty up to 0.6.0."""
         self.document: Mapping[str, Any] = planned["plan"]
         self.is_foreign = bool(planned.get("foreign"))
         """The plan was read from a shared cluster, so nothing in it can be trusted."""

@@ -38,6 +38,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
+from logctl import __version__
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.executor import Recorder
@@ -252,7 +253,7 @@ class Recording(Recorder):
                 self._write("resumed", **whereabouts)
             else:
                 self.plan_id, self._lock = self._journal.new_id()
-                self._write("planned", **whereabouts, plan=self._plan.document())
+                self._write("planned", **whereabouts, release=__version__, plan=self._plan.document())
         except BaseException:
             self._let_go(whole=True)
             raise

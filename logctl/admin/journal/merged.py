@@ -12,6 +12,7 @@ from heapq import merge
 from typing import Any, Final
 
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.state_check import with_owners
 from logctl.admin.journal.admission import admitted
 from logctl.admin.journal.journal import Journal, owner_name
 from logctl.admin.journal.lease import lease_owners
@@ -73,6 +74,12 @@ class MergedJournal(Journal):
         return {group.removeprefix(LEASE_PREFIX) for group, owner in owners.items() if owner not in (None, own)}
 
 
+def concerns(changes: Iterable[Entry], resources: Collection[Resource]) -> bool:
+    """Return whether a stored plan changes any of the resources. The replicas of a partition belong to its topic."""
+    changed = with_owners({Resource(change["kind"], str(change["name"])) for change in changes})
+    return any(resource in resources for resource in changed)
+
+
 def documents_about(table: DocumentTable, resources: Collection[Resource]) -> Iterator[tuple[str, Entry | None]]:
     """Yield the documents, except those of plans that change none of the resources. Of such a plan, only the first
     entry of each turn is parsed. A document's name is 'ID/SERIAL'."""
@@ -81,7 +88,7 @@ def documents_about(table: DocumentTable, resources: Collection[Resource]) -> It
     for name in names:
         if name.endswith(".0") and (entry := table.document(name)):
             with suppress(LookupError, TypeError):  # the entry has no plan, or is malformed
-                is_changed = any((change["kind"], change["name"]) in resources for change in entry["plan"]["changes"])
+                is_changed = concerns(entry["plan"]["changes"], resources)
                 plan_id = name.partition("/")[0]
                 is_related[plan_id] = is_changed or is_related.get(plan_id, False)
     yield from ((name, table.document(name)) for name in names if is_related.get(name.partition("/")[0], True))

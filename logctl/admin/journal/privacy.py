@@ -88,11 +88,12 @@ def _masked(value: Any, field: str = "") -> Any:
     if isinstance(value, list):
         return [_masked(entry, field if isinstance(entry, str) else "") for entry in value]
     if isinstance(value, dict) and field in ("configs", "changes"):
-        return {name: HIDDEN if edit and _is_secret(name, str(edit)) else edit for name, edit in value.items()}
+        return {name: HIDDEN if edit and is_secret_setting(name, str(edit)) else edit for name, edit in value.items()}
     if isinstance(value, dict):
         return {name: _masked(entry, name) for name, entry in value.items()}
     return _CREDENTIALS.sub(HIDDEN, value) if isinstance(value, str) and field in _TEXTS else value
 
 
-def _is_secret(setting: str, value: str) -> bool:
+def is_secret_setting(setting: str, value: str) -> bool:
+    """Return whether the setting must stay out of the team's topics."""
     return bool(looks_secret(setting.lower()) or _KEY_SETTING.search(setting.lower()) or _CREDENTIALS.search(value))

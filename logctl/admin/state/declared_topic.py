@@ -22,6 +22,7 @@ class DeclaredTopic(NamedTuple):
     throttle_bytes_per_s: int | None = None
     batch: int | None = None
     is_skipped: bool = False
+    description: str = ""
 
     def __str__(self) -> str:
         return self.name

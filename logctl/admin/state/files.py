@@ -164,6 +164,8 @@ class Declared(NamedTuple):
     sections: frozenset[tuple[str, str]] = frozenset()
     warnings: tuple[str, ...] = ()
     spared: Mapping[tuple[str, str], str] = {}
+    kept: frozenset[tuple[str, str]] = frozenset()
+    """By kind and name, the undeclared resources that stay because they are drift."""
 
     @property
     def topics(self) -> list[DeclaredTopic]:
@@ -407,7 +409,7 @@ def _rule_pattern(value: Value) -> RulePattern:
 
 
 def _topics(value: Value) -> list[DeclaredTopic]:
-    fields = value.fields(("name", "partitions", "replication_factor", "configs"), required=("name",))
+    fields = value.fields(("name", "partitions", "replication_factor", "configs", "description"), required=("name",))
     counts = {name: fields[name].whole(1) for name in ("partitions", "replication_factor") if name in fields}
     configs = None
     if "configs" in fields:
@@ -416,7 +418,9 @@ def _topics(value: Value) -> list[DeclaredTopic]:
         }
     topic = DeclaredTopic(fields["name"].text(), counts.get("partitions"), counts.get("replication_factor"), configs)
     _checked(value, CreateTopic(topic.name))
-    return [topic]
+    return [
+        topic._replace(description=" ".join(fields["description"].text().split())) if "description" in fields else topic
+    ]
 
 
 def _rules(value: Value) -> list[Rule]:

@@ -11,6 +11,7 @@ from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
+from logctl.admin.state.drift_guard import file_sources, read_last_applied
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import empty_kind_plan
@@ -68,6 +69,7 @@ class ApplyFiles(NamedTuple):
     move_limits: MoveLimits
     set_passwords: bool = False
     start_groups: str = "empty"
+    on_drift: str | None = None
     needs_passwords: bool = True
 
     def check(self) -> None:
@@ -94,6 +96,11 @@ class ApplyFiles(NamedTuple):
                 add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)
             session.deadline.renew()
             state = state._replace(services=operations)
+        if self.on_drift or not state.wants().needs_no_broker:
+            sources = file_sources(self.paths, declared.files, self.parameters)
+            state = state._replace(
+                last_applied=read_last_applied(session, sources, self.on_drift), on_drift=self.on_drift
+            )
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
 
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.operation import Plan
-from logctl.admin.state.files import Declared
+from logctl.admin.state.files import Declared, noun_of
 
 
 class KindPlan(NamedTuple):
@@ -20,17 +20,19 @@ class KindPlan(NamedTuple):
     refused: list[str]
     warnings: list[str]
     unverified: list[str]
+    in_scope: list[tuple[str, Rule | str, str]]
+    """The undeclared resources that --delete removes, each with its section and its owner."""
     uncompared: Sequence[str] = ()
 
 
 def empty_kind_plan() -> KindPlan:
-    return KindPlan([], [], [], [], [], [])
+    return KindPlan([], [], [], [], [], [], [])
 
 
 def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | str, called: str) -> bool:
     """Whether this undeclared thing is in an owner's scope. It is then reported; the scopes of two owners are
     refused."""
-    claimants = declared.claimants(kind, thing)
+    claimants = [] if (noun_of(kind).lower(), str(thing)) in declared.kept else declared.claimants(kind, thing)
     if len(claimants) > 1:
         part.refused.append(
             f"{called} matches `scope.{kind}` in the state files of two owners: {' and '.join(claimants)}; "
@@ -42,6 +44,7 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
             "so name that folder too, or name the files to apply instead of their folder"
         )
     elif claimants:
+        part.in_scope.append((kind, thing, claimants[0]))
         part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
     return len(claimants) == 1
 

@@ -22,16 +22,20 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
-from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
+from logctl.admin.journal.applied import applied_name
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
-from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser
+from logctl.admin.state.compared import Compared, compared_resources, resource_of, undeclared_resources
+from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.replication import FactorChanges
+from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
@@ -77,6 +81,8 @@ class ApplyState(NamedTuple):
     cleanup: Plan = Plan("")
     temporary: TemporarySettings = TemporarySettings()
     start_groups: str = "empty"
+    last_applied: LastApplied | None = None
+    on_drift: str | None = None
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -101,9 +107,61 @@ class ApplyState(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self._refuse_unseen(snapshot)
+        parts = self._parts(snapshot)
+        if self.last_applied is None:
+            return self._merged(parts, snapshot)._replace(state_files=StateFiles(drift=()))
+        resources = [*compared_resources(self.declared, snapshot, self.temporary)]
+        if self.delete:
+            resources += undeclared_resources(
+                (entry for part in parts for entry in part.in_scope), snapshot, self.temporary
+            )
+        comparison = Comparison(self.last_applied, resources, snapshot.types, deletes=self.delete)
+        drift, keeps = tuple(comparison.drift()), self.on_drift == OnDrift.KEEP
+        state = self._keeping(drift, resources) if keeps and drift else self
+        plan = state._merged(parts if state is self else state._parts(snapshot), snapshot)
+        if state is not self and not plan.steps:
+            plan = plan._replace(notes=("the state files have no edit to apply, and the drift is kept",))
+        owners = {owner.name for owner in self.declared.owners}
+        names = {applied_name(resource_of(item.kind, str(item.wanted))) for item in self.declared.items}
+        entries = [*comparison.new_entries(keeps=keeps), *comparison.retired_entries(names, owners)]
+        deleted = {compared.resource for compared in resources if not compared.item} - state.declared.kept
+        forgotten = sorted(self.last_applied.entries.keys() & map(applied_name, deleted))
+        warnings = self._first_apply(plan, owners - comparison.known_owners)
+        files = StateFiles([entry._asdict() for entry in entries], forgotten, self.on_drift, drift, warnings)
+        return plan._replace(state_files=files)
+
+    def _keeping(self, drift: Sequence[Difference], resources: Sequence[Compared]) -> ApplyState:
+        """Return the operation for files that declare the drift."""
+        kept: dict[Resource, dict[str, str | None]] = {}
+        for difference in drift:
+            kept.setdefault(difference.resource, {})[difference.field] = difference.present
+        keeping = {compared.resource: compared.keeping for compared in resources}
+        items = []
+        for item in self.declared.items:
+            if (resource := resource_of(item.kind, str(item.wanted))) not in kept:
+                items.append(item)
+            elif EXISTENCE not in kept[resource] and (keep := keeping[resource]):
+                items.append(item._replace(wanted=keep(kept[resource])))
+        declared = self.declared._replace(items=tuple(items), kept=frozenset(kept))
+        moved = {topic.name for topic in declared.topics if topic.replication_factor}
+        factors = {name: factor for name, factor in self.moves.factors.items() if name in moved} if self.moves else {}
+        return self._replace(
+            declared=declared, moves=self.moves._replace(factors=factors) if self.moves and factors else None
+        )
+
+    def _first_apply(self, plan: Plan, new_owners: set[str]) -> tuple[Consequence, ...]:
+        """Warn if the operator relies on applied values that are not there, as in a job without a shared journal."""
+        if not (new_owners and plan.steps and self.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)):
+            return ()
+        message = (
+            f"no earlier apply of owner {join_names(sorted(new_owners))} is recorded, so each difference is an edit"
+        )
+        return (warning("first-apply", message, "other machines see the applied values after `logctl audit share`"),)
+
+    def _parts(self, snapshot: Snapshot) -> list[KindPlan]:
         of_services = [] if self.services is None else [self.services.part(snapshot)]
         declared, snapshot = self.declared, snapshot._replace(failures={})
-        parts = [
+        return [
             plan_users(declared, snapshot, self.set_passwords),
             plan_topics(self, snapshot),
             empty_kind_plan()._replace(given=[self.cleanup]),
@@ -111,6 +169,8 @@ class ApplyState(NamedTuple):
             plan_quotas(declared, snapshot),
             *of_services,
         ]
+
+    def _merged(self, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
         _refuse([sentence for part in parts for sentence in part.refused])
         for plan in parts[0].given:
             for step in plan.steps:
@@ -151,18 +211,7 @@ class ApplyState(NamedTuple):
                 *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
             ),
             wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
-            state_files=StateFiles(dict(_declared_values(self.declared))),
         )
-
-
-def _declared_values(declared: Declared) -> Iterator[tuple[Resource, Mapping[str, object] | None]]:
-    """Yield the declared resources of the brokers, with their settings or limits if the files manage those."""
-    yield from ((Resource("topic", topic.name), topic.configs) for topic, _ in declared_topics(declared))
-    for wanted in (item.wanted for item in declared.items):
-        if isinstance(wanted, DeclaredQuota):
-            yield Resource("quota", str(wanted)), wanted.limits
-        elif isinstance(wanted, Rule | DeclaredUser):
-            yield Resource("acl" if isinstance(wanted, Rule) else "user", str(wanted)), None
 
 
 def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str]:

@@ -22,6 +22,7 @@ class StateCommands(StateExport):
         allow: Names = OMITTED,
         set_passwords: bool = False,
         start_groups: Literal["empty", "all", "none"] | None = None,
+        on_drift: Literal["keep", "refuse", "revert"] | None = None,
     ) -> Plan:
         """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -37,5 +38,7 @@ class StateCommands(StateExport):
             set_passwords: Also set the declared passwords of existing users, which cannot be compared.
             start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
                 members.
+            on_drift: What to do with values that were changed outside the files since the last apply. Default: revert,
+                but on a shared cluster -y refuses a revert that deletes records or gives back withdrawn access.
         """
         return self._change("state apply", locals())

@@ -23,6 +23,7 @@ from logctl.admin.configs.changes import change_settings, config_arguments
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
+from logctl.admin.journal.applied import note_replaced_settings
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.closing import places_of
 from logctl.admin.restoring.guard import RestoreGuard
@@ -89,6 +90,7 @@ class RestoreArguments(TypedDict):
     fills: NotRequired[bool]  # an empty topic gets the saved settings
     replace: NotRequired[bool]
     replace_command: NotRequired[str]
+    raised_from: NotRequired[dict[str, str]]  # the retention limits that would have deleted the records
 
 
 def final_changes(arguments: RestoreArguments) -> dict[str, str | None]:
@@ -292,6 +294,8 @@ def _events(session: Session, arguments: RestoreArguments) -> RunningAction:
 
 @action(RESTORE, explains_errors=True)
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes | RunningAction:
+    if not dry and (earlier := arguments.get("raised_from")):
+        note_replaced_settings(session.cluster, arguments["topic"]["name"], earlier)
     return {} if dry else _events(session, arguments)
 
 

@@ -97,6 +97,7 @@ class TopicPlanner:
         self._extents = list(extents_of([self.saved]))
         self._warnings = list(self._content.selected.warnings)
         self.left_out: list[str] = []
+        self._raised_from: dict[str, str] = {}
 
     def plan(self, location: StoreLocation, request: str = "") -> Plan:
         """Return the plan. Raises Declined if the name is taken or clients must stop first, and OperationFailed."""
@@ -127,6 +128,7 @@ class TopicPlanner:
             fills=state is TargetState.EMPTY,
             replace=self._replaces and existing is not None,
             replace_command=shell_words.to_stored(command),
+            raised_from=self._raised_from,
         )
         if existing and state is TargetState.USED:
             refuse_producers(session, existing, self._content.partition_count, protection)
@@ -331,7 +333,7 @@ class TopicPlanner:
             limit = f"{setting}={values[setting]}"
             sentence = f"{limit} would delete restored records of topic {self._name} at once"
             if setting not in self._options.configs:
-                raised[setting] = str(value)
+                raised[setting], self._raised_from[setting] = str(value), values[setting]
                 shown = duration_text(value) if setting == "retention.ms" else size_text(value)
                 sentence += (
                     f", so the topic gets {setting}={value} ({shown}); when the old records may go, run "

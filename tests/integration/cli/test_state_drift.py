@@ -3,20 +3,29 @@
 from __future__ import annotations
 
 import json
+import os
 import re
-import shlex
 
 import pytest
 from support.clusters.local_cluster import several_up
-from support.team import Operator, share, team_table
+from support.drift_story import DriftStory
+from support.killed_commands import KillableCommands
+from support.team import Operator, share
 
 from logctl import api
-from logctl.admin.journal.team_topics import DECLARATIONS
+
+SETTINGS = {
+    "offsets.topic.num.partitions": "1",
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "log.initial.task.delay.ms": "86400000",
+    "log.retention.check.interval.ms": "86400000",
+    "super.users": "User:ANONYMOUS",
+}
 
 
 @pytest.fixture(scope="module")
 def address(tmp_path_factory):
-    with several_up(tmp_path_factory.mktemp("node"), {"offsets.topic.num.partitions": "1"}, 1) as bootstrap:
+    with several_up(tmp_path_factory.mktemp("node"), SETTINGS, 1) as bootstrap:
         share(Operator(bootstrap, tmp_path_factory.mktemp("home")))
         yield bootstrap
 
@@ -50,7 +59,7 @@ def test_a_revert_that_deletes_records_is_refused_until_the_hotfixes_are_undone(
     state(job, "hot", "3d")
     first, second = hotfix(bob, "hot", "20d"), hotfix(bob, "hot", "30d")
     plan = state(job, "hot", "3d", "plan", "-o", "json").out
-    assert [change["id"] for change in json.loads(plan)["consequences"][0]["fields"]["changes"]] == [second, first]
+    assert [change["id"] for change in json.loads(plan)["consequences"][0]["fields"]["changes"]] == [second]
     job("state", "apply", "--plan", "-", "-y", stdin=plan.encode(), code=5)
     state(job, "hot", "3d", "apply", "--confirm", "hot", code=5)
     for name in (second, first):
@@ -60,24 +69,11 @@ def test_a_revert_that_deletes_records_is_refused_until_the_hotfixes_are_undone(
     assert "reverts" not in state(job, "hot", "20d").err
 
 
-def follow_advice(operator, refused):
-    for command in re.findall("`logctl (.*?)`", refused.err):
-        operator(*shlex.split(command), "-y")
-
-
-def test_the_advice_spares_the_other_topics_of_a_change(bob, job):
-    state(job, "pair.a", "3d")
-    bob("topic", "create", "pair.b")
-    bob("config", "set", "--topics-matching", "pair.*", "retention.ms=20d", "-y")
-    follow_advice(bob, state(job, "pair.a", "3d", code=5))
-    assert "already matches" in state(job, "pair.a", "3d").err
-    assert "already matches" in state(job, "pair.b", "20d").err
-
-
 def test_delete_is_carried_out_and_names_the_creation_that_it_reverts(bob, job):
+    state(job, "s.own", "3d")
     bob("topic", "create", "s.new", "-y")
     applied = state(job, "s.own", "3d", "apply", "--delete", "-y", scope={"topics": ["s.*"]})
-    assert "(created topic s.new)" in applied.err
+    assert "topic s.new was created" in applied.err
     assert "s.new" not in bob("topic", "list").out.split()
 
 
@@ -91,18 +87,6 @@ def test_edits_after_an_adopted_hotfix_are_no_reverts(bob, job, topic):
         state(job, topic, "20d")
     assert "state files" not in newest(bob)["title"]
     assert "reverts" not in state(bob, topic, "3d").err
-
-
-def test_adoptions_are_saved_among_the_aims_and_stored_once_for_each_field(bob, job, address):
-    state(job, "again", "3d")
-    for retention in ("20d", "30d"):
-        adoption = {"name": "topic/again/retention.ms", "plan_id": hotfix(bob, "again", retention)}
-        plan = json.loads(state(job, "again", retention, "plan", "-o", "json").out)
-        assert "adoptions" not in plan  # release 0.5.0 would refuse the plan
-        assert plan["aims"] == {"adoptions": [adoption]}
-        state(job, "again", retention)
-    with team_table(address, DECLARATIONS) as (_, table):
-        assert [entry["plan_id"] for name, entry in table.documents() if "/again/" in name] == [adoption["plan_id"]]
 
 
 def test_an_adopted_topic_can_be_deleted(bob, job):
@@ -125,7 +109,7 @@ def test_a_hotfix_is_protected_from_any_value_until_an_apply_declares_it(bob, jo
         state(job, "pending", "30d")
     refused = state(job, "pending", "2d", code=5)
     assert name in refused.err
-    follow_advice(bob, refused)
+    state(job, "pending", "2d", "apply", "-y", "--on-drift", "revert")
     assert "already matches" in state(job, "pending", "2d").err
 
 
@@ -146,15 +130,16 @@ def test_the_undo_of_a_run_is_a_hotfix(bob, job):
     state(job, "undone", "3d", code=5)
 
 
-def test_other_reverts_are_named_in_one_line(bob, job):
+def test_other_reverts_are_named_each_on_a_line(bob, job):
     quotas = [{"client_id": "app", "limits": {"consumer_byte_rate": 9_000_000}}]
     assert "client-id=app: all clients" in state(job, "gone", "3d", "plan", quotas=quotas).out
     state(job, "gone", "3d", quotas=quotas)
     bob("topic", "delete", "gone", "-y")
     bob("quota", "unset", "consumer_byte_rate", "--client-id", "app", "-y")
     unset = newest(bob)
-    (line,) = (line for line in state(job, "gone", "3d", quotas=quotas).err.splitlines() if "reverts" in line)
-    assert all(text in line for text in (unset["name"], unset["by"], unset["at"], "topic gone", "client-id=app"))
+    of_topic, line = (line for line in state(job, "gone", "3d", quotas=quotas).err.splitlines() if "reverts" in line)
+    assert all(text in line for text in (unset["name"], unset["by"], unset["at"], "client-id=app"))
+    assert "topic gone" in of_topic
 
 
 def test_start_groups_reaches_the_step(job):
@@ -200,32 +185,90 @@ def test_only_a_prompt_confirms_a_revert_that_deletes_records(bob, job, address,
     job("state", "plan", path, "--exit-code")
 
 
-def test_a_hotfix_that_was_set_back_protects_only_from_its_own_value(bob, job):
-    state(job, "back", "30d")
-    hotfix(bob, "back", "1d")
-    hotfix(bob, "back", "30d")
-    state(job, "back", "1d", code=5)
-    assert "reverts" not in state(job, "back", "20d").err
-
-
-def test_the_retention_of_a_topic_from_the_shell_is_protected_until_it_is_adopted(bob, job):
-    bob("topic", "create", "by-hand", "--config", "retention.ms=30d")
-    state(job, "by-hand", "1d", code=5)
-    state(job, "by-hand", "30d")
-    assert "reverts" not in state(job, "by-hand", "1d").err
-
-
 def test_a_deletion_names_the_hotfix_of_its_topic(bob, job):
     state(job, "d.old", "3d")
     name = hotfix(bob, "d.old", "20d")
     assert name in state(job, "d.new", "3d", "apply", "--delete", "-y", scope={"topics": ["d.*"]}).err
 
 
-def test_the_advice_sets_policy_and_retention_together(bob, job):
-    state(job, "both", "1d")
-    bob("config", "set", "--topic", "both", "cleanup.policy=compact", "-y")
-    file = b"owner: shop\ntopics: [{name: both, configs: {cleanup.policy: 'compact,delete', retention.ms: 30d}}]"
-    refused = job("state", "apply", "-", "-y", stdin=file, code=5)
-    assert refused.err.count("`logctl ") == 1
-    follow_advice(bob, refused)
-    assert "already matches" in job("state", "apply", "-", "-y", stdin=file).err
+def test_an_edited_export_is_no_drift(bob, job):
+    bob("topic", "create", "by-hand", "--config", "retention.ms=30d")
+    hotfix(bob, "by-hand", "20d")
+    exported = job("state", "export", "--kind", "topics", "--topic", "by-hand").out
+    edited = exported.replace("1728000000", "86400000").encode()
+    assert "drift" not in job("state", "apply", "-", "-y", stdin=edited).err
+    assert "86400000" in job("state", "export", "--kind", "topics", "--topic", "by-hand").out
+
+
+def test_refuse_stops_at_any_drift_and_keep_applies_the_edits(bob, job):
+    state(job, "choice", "3d")
+    hotfix(bob, "choice", "1d")
+    state(job, "choice", "3d", "apply", "-y", "--on-drift", "refuse", partitions=2, code=5)
+    bob("topic", "alter", "choice", "--partitions", "3", "-y")
+    kept = state(job, "choice", "3d", "apply", "-y", "--on-drift", "keep").err
+    assert re.findall("write `(.*?)`", kept) == ["partitions: 3", "retention.ms: 86400000"]
+    state(job, "choice", "1d", "plan", "--on-drift", "refuse", "--exit-code", partitions=3)
+
+
+def test_the_printed_entries_adopt_created_resources(bob, job):
+    text = "owner: new\nscope: {topics: [n.*], acls: ['User:n'], quotas: [user=n]}\n"
+    sections = {"topics": ["{name: n.a}"], "acls": [], "quotas": []}
+
+    def apply(choice):
+        file = text + "".join(f"{name}: [{', '.join(entries)}]\n" for name, entries in sections.items())
+        return job("state", "apply", "-", "--delete", "-y", "--on-drift", choice, stdin=file.encode()).err
+
+    apply("keep")
+    bob("topic", "create", "n.b", "--config", "cleanup.policy=compact,delete")
+    bob("acl", "grant", "--principal", "User:n", "--topic", "n.b", "--operation", "read", "-y")
+    bob("quota", "set", "--user", "n", "producer_byte_rate=1MiB", "-y")
+    for entry, section in re.findall("add `- (.*?)` to `(.*?)`", apply("keep")):
+        sections[section].append(entry)
+    assert [*map(len, sections.values())] == [2, 1, 1]
+    assert "already matches" in apply("refuse")
+
+
+def test_a_resource_that_left_the_files_can_come_back(bob, job, tmp_path):
+    def apply(name, *topics):
+        (tmp_path / name).write_text(json.dumps({"owner": "two", "topics": [{"name": topic} for topic in topics]}))
+        job("state", "apply", tmp_path / name, "-y", "--on-drift", "keep")
+
+    apply("a.json", "left")
+    apply("b.json", "stayed")
+    apply("a.json")
+    bob("topic", "delete", "left", "stayed", "-y")
+    apply("a.json", "left")
+    apply("b.json", "stayed")
+    assert {"left", "stayed"} & {*bob("topic", "list", "-o", "name").out.split()} == {"left"}
+
+
+@pytest.mark.parametrize("was_applied", [False, True])
+def test_the_retention_that_a_restore_raised_is_drift(bob, job, tmp_path, was_applied):
+    topic, store = f"restored-{was_applied}", ("--store", tmp_path)
+    if was_applied:
+        state(job, topic, "1d")
+    bob("topic", "create", topic, "--partitions", "1", "--config", "retention.ms=1d", "--if-not-exists")
+    bob("record", "produce", topic, "--json", stdin=b'{"value": "old", "timestamp": 1000000000000}')
+    bob("backup", "create", *store, "--topic", topic, "-y")
+    bob("topic", "delete", topic, "-y")
+    bob("backup", "restore", *store, "--topic", topic, "-y")
+    assert "deletes records" in state(job, topic, "1d", code=5).err
+
+
+def test_a_plan_without_drift_does_not_read_the_history(job, monkeypatch):
+    state(job, "quiet", "3d")
+    monkeypatch.setattr("logctl.admin.state.authors.journal_to_read", None)
+    state(job, "quiet", "2d", "plan", "--exit-code", code=3)
+
+
+@pytest.fixture(scope="module")
+def commands():
+    with KillableCommands() as killable:
+        yield killable
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("LOGCTL_DRIFT_SEEDS", 2))))
+def test_keep_loses_no_drift_and_applies_every_other_edit(address, tmp_path, commands, seed):
+    story = DriftStory(address, tmp_path, commands, seed)
+    story.play(40)
+    story.apply_with_forged_values()

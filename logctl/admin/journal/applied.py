@@ -1,0 +1,81 @@
+"""Stores what state files last applied to each resource, and who owns the resource.
+
+Any writer of the team's topic can forge an entry. An entry therefore only decides whether a difference between a file
+and the cluster is an edit or drift; none of its values is ever sent to the cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from logctl.admin.changes.snapshot import Resource
+from logctl.admin.journal.declarations import DeclarationStore, StoredDeclaration
+from logctl.admin.journal.journal import entry_time
+from logctl.admin.journal.shapes import FLAG, list_of, mapping_of, nullable, object_of, prose, text
+from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.client.routing import Cluster
+
+Values = Mapping[str, str | None]
+"""The fields of a resource, such as settings or limits; None stands for a field that is not set."""
+
+
+class Applied(NamedTuple):
+    """The last applied values of one resource. `name` is 'KIND/RESOURCE'."""
+
+    name: str
+    values: Values = MappingProxyType({})
+    is_complete: bool = False
+    """The file manages all settings, so a setting that `values` lacks was not set."""
+    unconfirmed: Values = MappingProxyType({})
+    """The earlier values of the fields that an unfinished apply was changing."""
+    declared: Sequence[str] = ()
+    """The fields that the file names; empty once the resource has left the files."""
+    owner: str = ""
+    file: str = ""
+    description: str = ""
+    source: str = ""
+    """A digest of the command's path and parameters, because an owner's files may be applied separately."""
+    at: str = ""
+
+
+_VALUES: Final = mapping_of(text, nullable(text))
+_SHAPE: Final = object_of(
+    {"name": text, "values": _VALUES},
+    is_complete=FLAG,
+    unconfirmed=_VALUES,
+    declared=list_of(text),
+    owner=text,
+    **dict.fromkeys(("file", "description", "source", "at"), prose),
+)
+
+
+def applied_from(entry: Mapping[str, Any]) -> Applied:
+    """Read a stored entry. Raises ValueError."""
+    return Applied(**{"unconfirmed": {}, **_SHAPE(entry)})
+
+
+def applied_name(resource: Resource) -> str:
+    return f"{resource.kind}/{resource.name}"
+
+
+APPLIED: Final = DeclarationStore("applied-values", applied_from, outage_name="last applied values")
+
+
+def newest_entries(stored: Iterable[StoredDeclaration[Applied]]) -> dict[str, Applied]:
+    """Return the entries by name; of a shared and a local entry, the newer."""
+    return {entry.name: entry for entry, _ in sorted(stored, key=lambda pair: pair.declaration.at)}
+
+
+def note_replaced_settings(cluster: Cluster, topic: str, earlier: Values) -> None:
+    """Make settings that logctl has chosen for a topic count as drift, also for a first apply. A failure only warns."""
+    name = applied_name(Resource("topic", topic))
+    try:
+        entry = newest_entries(APPLIED.stored(cluster)).get(name, Applied(name, {}, unconfirmed={}))
+        if not entry.is_complete:
+            APPLIED.add(cluster, [entry._replace(values={**entry.values, **earlier}, at=entry_time())])
+    except LogctlError as error:
+        cluster.warn_operator(f"state files may lower the retention of topic {topic} again: {error.message}")

@@ -1,0 +1,114 @@
+"""Finds the journalled change that has set a present value. Only a difference that may be drift is looked up.
+
+Release 0.6.0 stored no applied values. It protected each journalled change until an apply declared the same value, and
+stored that as an *adoption*. `is_earlier_hotfix` carries the protection over to an owner's first apply.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.drift import EXISTENCE, Difference
+from logctl.admin.changes.operation import Change, Plan
+from logctl.admin.changes.plan_files import state_file_owners
+from logctl.admin.changes.snapshot import Resource
+from logctl.admin.changes.state_check import about
+from logctl.admin.contexts.session import Session
+from logctl.admin.journal.applied import applied_name
+from logctl.admin.journal.cluster_plans import plans_in
+from logctl.admin.journal.declarations import DeclarationStore
+from logctl.admin.journal.history import FAILED, JournalledPlan
+from logctl.admin.journal.journals import journal_to_read
+from logctl.admin.journal.merged import concerns
+from logctl.admin.state.compared import changed_values, is_same
+from logctl.common.errors import UsageError
+
+
+class _Adoption(NamedTuple):
+    name: str
+    plan_id: str
+
+
+_ADOPTIONS: Final = DeclarationStore(
+    "adoptions", lambda entry: _Adoption(str(entry["name"]), str(entry["plan_id"])), outage_name="last applied values"
+)
+
+
+def store_earlier_adoptions(plan: Plan, session: Session) -> None:
+    """Store the adoptions of a plan that release 0.6.0 saved."""
+    if entries := plan.aims.get("adoptions"):
+        _ADOPTIONS.add(session.cluster, [_Adoption(**entry) for entry in entries])
+
+
+class Authors:
+    """The last journalled change of each field of these resources. The journal is read at the first question."""
+
+    def __init__(self, session: Session, resources: Collection[Resource]) -> None:
+        self._cluster, self._resources = session.cluster, resources
+
+    def of(self, difference: Difference) -> JournalledPlan | None:
+        """Return the change that set the present value; None if another tool did, or the entry has expired."""
+        record, value = self._last_changes.get(difference[:2], (None, None))
+        return record if is_same(difference.field, value, difference.present, {}) else None
+
+    def is_earlier_hotfix(self, difference: Difference) -> bool:
+        """Return whether release 0.6.0 would protect the present value. A resource's creation counts only if that
+        release has applied the owner's files, because otherwise the files are probably an edited export."""
+        record = self.of(difference)
+        if record is None or record.is_of_state_files:
+            return False
+        field = "" if difference.field == EXISTENCE else difference.field
+        if self._adoptions.get(f"{applied_name(difference.resource)}/{field}") == record.plan_id:
+            return False
+        creation, exists = self._last_changes.get((difference.resource, EXISTENCE), (None, None))
+        return (
+            difference.owner in self._earlier_owners
+            or self._was_adopted
+            or not (record.release or (exists and creation is record))
+        )
+
+    @cached_property
+    def _earlier_owners(self) -> set[str]:
+        return {owner for record in self._plans if not record.release for owner in state_file_owners(record.title)}
+
+    @cached_property
+    def _was_adopted(self) -> bool:
+        adopted = {name.rpartition("/")[0] for name in self._adoptions}
+        return not adopted.isdisjoint(map(applied_name, self._resources))
+
+    @cached_property
+    def _adoptions(self) -> dict[str, str]:
+        return dict(_ADOPTIONS.read(self._cluster).values())
+
+    @cached_property
+    def _plans(self) -> list[JournalledPlan]:
+        try:
+            journal = journal_to_read(self._cluster, whole=True, about=self._resources)
+            return plans_in(journal, self._cluster.cluster_id, whole=True)
+        except UsageError as error:
+            self._cluster.warn_operator(f"the authors of drift cannot be named: {error.message}")
+            return []
+
+    @cached_property
+    def _last_changes(self) -> dict[tuple[Resource, str], tuple[JournalledPlan, str | None]]:
+        """Return the last change and value of each field, without a direct change that was undone."""
+        undone = {record.plan_id for record in self._plans if record.undone_whole and not record.is_of_state_files}
+        changes: dict[tuple[Resource, str], tuple[JournalledPlan, str | None]] = {}
+        for record in (plan for plan in self._plans if undone.isdisjoint((plan.plan_id, plan.undoes))):
+            with suppress(
+                UsageError, ArithmeticError, AttributeError, TypeError, ValueError
+            ):  # forged, or of a later release
+                for change in self._sent_changes(record):
+                    changes |= {(resource, field): (record, new) for resource, field, _, new in changed_values(change)}
+        return changes
+
+    def _sent_changes(self, record: JournalledPlan) -> Iterator[Change]:
+        """Yield the plan's changes that may have taken effect, if the plan concerns the resources."""
+        if concerns(record.document.get("changes", ()), self._resources):
+            plan = record.plan()
+            steps = (step for at, step in enumerate(plan.steps) if record.step(at).state not in ("not begun", FAILED))
+            sent = {resource for step in steps for resource in about(plan, step)}
+            yield from (change for change in plan.changes if change.resource in sent)

@@ -1,0 +1,179 @@
+"""Puts the declared and the present values of each resource side by side, as flat fields of text."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.acls import acls
+from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.config_values import Types, same_value
+from logctl.admin.changes.drift import EXISTENCE
+from logctl.admin.changes.operation import Change
+from logctl.admin.changes.snapshot import Resource, Snapshot, Topic
+from logctl.admin.configs.closing_marker import marker_of
+from logctl.admin.journal.applied import Values
+from logctl.admin.journal.privacy import is_secret_setting
+from logctl.admin.quotas import quotas
+from logctl.admin.quotas.quotas import DEFAULT
+from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.state.declared_topic import DeclaredTopic
+from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item, noun_of
+from logctl.admin.team.temporary_settings import TemporarySettings
+from logctl.admin.users import users
+from logctl.client.admin.configs import OF_A_MOVE
+
+SET: Final = "true"
+"""The value of EXISTENCE, and of a user's mechanism."""
+COUNTS: Final = ("partitions", "replication_factor")
+_EXISTS: Final = {EXISTENCE: SET}
+
+
+class Compared(NamedTuple):
+    """A resource that the files declare in `item`, or else an undeclared resource in the scope of `owner`."""
+
+    resource: Resource
+    owner: str
+    declared: Values
+    present: Values
+    is_complete: bool = False
+    """The declaration names all settings, limits or mechanisms, so --delete removes the others."""
+    item: Item | None = None
+    keeping: Callable[[Values], object] | None = None
+    """Returns the declaration with these present values in place of its own."""
+    entry: Mapping[str, Any] = {}
+    """The entry of a state file that would declare an undeclared resource."""
+
+
+def is_same(field: str, first: str | None, second: str | None, types: Types) -> bool:
+    """Compare two values. A setting of unknown type is read as a list, which also fits a single value."""
+    if first == second or field in types:
+        return same_value(field, types.get(field, ""), first, second)
+    return same_value(field, "list", first and first.lower(), second and second.lower())
+
+
+def compared_resources(declared: Declared, snapshot: Snapshot, temporary: TemporarySettings) -> Iterator[Compared]:
+    """Yield the declared topics, ACLs, quotas and users."""
+    rules, limits, logins = set(acls.rules_seen(snapshot)), quotas.quotas_seen(snapshot), users.users_seen(snapshot)
+    for item in declared.items:
+        values: Values
+        keeping: Callable[[Values], object]
+        match wanted := item.wanted:
+            case DeclaredTopic(is_skipped=False):
+                topic = snapshot.topics.get(wanted.name)
+                if topic and (marker_of(topic.configs or {}) or has_interim_settings(topic.configs or {})):
+                    continue  # its restore or deletion is unfinished
+                kind, values, present = "topic", _declared_topic(wanted, topic), _topic_values(topic, temporary)
+                is_complete, keeping = wanted.configs is not None, partial(_kept_topic, wanted)
+            case DeclaredQuota():
+                kind, values, present = "quota", _limits(wanted.limits), _limits(limits.get(wanted.subject, {}))
+                is_complete, keeping = True, partial(_kept_quota, wanted)
+            case DeclaredUser():
+                kind, values = "user", dict.fromkeys((EXISTENCE, *wanted.mechanisms), SET)
+                user = logins.get(wanted.name)
+                present = dict.fromkeys((EXISTENCE, *user.mechanisms), SET) if user else {}
+                is_complete, keeping = bool(wanted.mechanisms), partial(_kept_user, wanted)
+            case _:
+                if item.kind == "acls":
+                    present = _EXISTS if wanted in rules else {}
+                    yield Compared(Resource("acl", str(wanted)), item.owner, _EXISTS, present, item=item)
+                continue
+        yield Compared(Resource(kind, str(wanted)), item.owner, values, present, is_complete, item, keeping)
+
+
+def undeclared_resources(
+    in_scope: Iterable[tuple[str, Rule | str, str]], snapshot: Snapshot, temporary: TemporarySettings
+) -> Iterator[Compared]:
+    """Yield the resources of `KindPlan.in_scope`."""
+    subjects = {str(subject): (subject, limits) for subject, limits in quotas.quotas_seen(snapshot).items()}
+    for section, thing, owner in in_scope:
+        name = str(thing)
+        present: Values = _EXISTS
+        entry: dict[str, Any] = thing._asdict() if isinstance(thing, Rule) else {"name": name}
+        if section == "topics":
+            present = _topic_values(snapshot.topics[name], temporary)
+            entry["configs"] = {key: value for key, value in present.items() if key not in (EXISTENCE, *COUNTS)}
+        elif section == "quotas":
+            subject, limits = subjects[name]
+            present = _limits(limits)
+            entry = {kind.replace("-", "_"): DEFAULT if part is None else part for kind, part in subject.parts}
+            entry["limits"] = present
+        yield Compared(resource_of(section, name), owner, {}, present, is_complete=True, entry=entry)
+
+
+def resource_of(section: str, name: str) -> Resource:
+    """Return the resource of an entry in a section of the files."""
+    return Resource(noun_of(section).lower(), name)
+
+
+def _topic_values(topic: Topic | None, temporary: TemporarySettings) -> Values:
+    """Return the lasting values of a topic, which are not those that a compaction trigger has set."""
+    if topic is None:
+        return {}
+    configs: dict[str, str | None] = dict(topic.configs or {})
+    for replaced in temporary.of(topic) if configs else ():
+        configs |= replaced.own
+    return {**_EXISTS, **_counts(len(topic.partitions), topic.replication_factor), **_settings(configs)}
+
+
+def changed_values(change: Change) -> Iterator[tuple[Resource, str, str | None, str | None]]:
+    """Yield each field that a change alters, with its resource and its values before and after."""
+    resource, before, after = change
+    if resource.kind == "replicas" and before and after:
+        resource = Resource("topic", resource.name.partition(":")[0])
+        before, after = ({"replication_factor": len(state.get("replicas", ()))} for state in (before, after))
+    old, new = _state_values(before), _state_values(after)
+    for field in new if after is not None else (EXISTENCE,):
+        if old.get(field) != new.get(field):
+            yield resource, field, old.get(field), new.get(field)
+
+
+def _state_values(state: Mapping[str, Any] | None) -> Values:
+    if state is None:
+        return {}
+    mechanisms = {name: count and SET for name, count in (state.get("mechanisms") or {}).items()}
+    configs, limits = _settings(state.get("configs") or {}), _limits(state.get("limits") or {})
+    return {**_EXISTS, **_counts(*map(state.get, COUNTS)), **configs, **limits, **mechanisms}
+
+
+def _declared_topic(wanted: DeclaredTopic, topic: Topic | None) -> Values:
+    factor = wanted.replication_factor if topic is None or topic.replication_factor else None
+    return {**_EXISTS, **_counts(wanted.partitions, factor), **_settings(wanted.configs or {})}
+
+
+def _counts(*counts: int | None) -> Values:
+    return {field: str(count) for field, count in zip(COUNTS, counts, strict=True) if count}
+
+
+def _settings(configs: Values) -> Values:
+    return {
+        name: value
+        for name, value in configs.items()
+        if name not in OF_A_MOVE and not is_secret_setting(name, str(value))
+    }
+
+
+def _limits(limits: Mapping[str, float | None]) -> Values:
+    return {name: None if limit is None else str(quotas.exact(limit)) for name, limit in limits.items()}
+
+
+def _kept_topic(wanted: DeclaredTopic, kept: Values) -> DeclaredTopic:
+    configs = {**(wanted.configs or {}), **kept}
+    return wanted._replace(
+        partitions=None if "partitions" in kept else wanted.partitions,
+        replication_factor=None if "replication_factor" in kept else wanted.replication_factor,
+        configs=None
+        if wanted.configs is None
+        else {name: value for name, value in configs.items() if value is not None and name not in COUNTS},
+    )
+
+
+def _kept_quota(wanted: DeclaredQuota, kept: Values) -> DeclaredQuota:
+    limits = {**_limits(wanted.limits), **kept}
+    return wanted._replace(limits={name: float(limit) for name, limit in limits.items() if limit is not None})
+
+
+def _kept_user(wanted: DeclaredUser, kept: Values) -> DeclaredUser:
+    mechanisms = {**dict.fromkeys(wanted.mechanisms, SET), **kept}
+    return wanted._replace(mechanisms=tuple(name for name, value in mechanisms.items() if value))
