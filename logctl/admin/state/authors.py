@@ -23,7 +23,7 @@ from logctl.admin.journal.declarations import DeclarationStore
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.merged import concerns
-from logctl.admin.state.compared import changed_values, is_same
+from logctl.admin.team.field_values import changed_values, is_same
 from logctl.common.errors import UsageError
 
 

@@ -8,25 +8,19 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.drift import EXISTENCE
-from logctl.admin.changes.operation import Change
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.journal.applied import Values
-from logctl.admin.journal.privacy import is_secret_setting
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item, noun_of
+from logctl.admin.team.field_values import COUNTS, SET, count_values, limit_values, setting_values
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.users import users
-from logctl.client.admin.configs import OF_A_MOVE
 
-SET: Final = "true"
-"""The value of EXISTENCE, and of a user's mechanism."""
-COUNTS: Final = ("partitions", "replication_factor")
 _EXISTS: Final = {EXISTENCE: SET}
 
 
@@ -46,13 +40,6 @@ class Compared(NamedTuple):
     """The entry of a state file that would declare an undeclared resource."""
 
 
-def is_same(field: str, first: str | None, second: str | None, types: Types) -> bool:
-    """Compare two values. A setting of unknown type is read as a list, which also fits a single value."""
-    if first == second or field in types:
-        return same_value(field, types.get(field, ""), first, second)
-    return same_value(field, "list", first and first.lower(), second and second.lower())
-
-
 def compared_resources(declared: Declared, snapshot: Snapshot, temporary: TemporarySettings) -> Iterator[Compared]:
     """Yield the declared topics, ACLs, quotas and users."""
     rules, limits, logins = set(acls.rules_seen(snapshot)), quotas.quotas_seen(snapshot), users.users_seen(snapshot)
@@ -67,7 +54,11 @@ def compared_resources(declared: Declared, snapshot: Snapshot, temporary: Tempor
                 kind, values, present = "topic", _declared_topic(wanted, topic), _topic_values(topic, temporary)
                 is_complete, keeping = wanted.configs is not None, partial(_kept_topic, wanted)
             case DeclaredQuota():
-                kind, values, present = "quota", _limits(wanted.limits), _limits(limits.get(wanted.subject, {}))
+                kind, values, present = (
+                    "quota",
+                    limit_values(wanted.limits),
+                    limit_values(limits.get(wanted.subject, {})),
+                )
                 is_complete, keeping = True, partial(_kept_quota, wanted)
             case DeclaredUser():
                 kind, values = "user", dict.fromkeys((EXISTENCE, *wanted.mechanisms), SET)
@@ -96,7 +87,7 @@ def undeclared_resources(
             entry["configs"] = {key: value for key, value in present.items() if key not in (EXISTENCE, *COUNTS)}
         elif section == "quotas":
             subject, limits = subjects[name]
-            present = _limits(limits)
+            present = limit_values(limits)
             entry = {kind.replace("-", "_"): DEFAULT if part is None else part for kind, part in subject.parts}
             entry["limits"] = present
         yield Compared(resource_of(section, name), owner, {}, present, is_complete=True, entry=entry)
@@ -114,48 +105,12 @@ def _topic_values(topic: Topic | None, temporary: TemporarySettings) -> Values:
     configs: dict[str, str | None] = dict(topic.configs or {})
     for replaced in temporary.of(topic) if configs else ():
         configs |= replaced.own
-    return {**_EXISTS, **_counts(len(topic.partitions), topic.replication_factor), **_settings(configs)}
-
-
-def changed_values(change: Change) -> Iterator[tuple[Resource, str, str | None, str | None]]:
-    """Yield each field that a change alters, with its resource and its values before and after."""
-    resource, before, after = change
-    if resource.kind == "replicas" and before and after:
-        resource = Resource("topic", resource.name.partition(":")[0])
-        before, after = ({"replication_factor": len(state.get("replicas", ()))} for state in (before, after))
-    old, new = _state_values(before), _state_values(after)
-    for field in new if after is not None else (EXISTENCE,):
-        if old.get(field) != new.get(field):
-            yield resource, field, old.get(field), new.get(field)
-
-
-def _state_values(state: Mapping[str, Any] | None) -> Values:
-    if state is None:
-        return {}
-    mechanisms = {name: count and SET for name, count in (state.get("mechanisms") or {}).items()}
-    configs, limits = _settings(state.get("configs") or {}), _limits(state.get("limits") or {})
-    return {**_EXISTS, **_counts(*map(state.get, COUNTS)), **configs, **limits, **mechanisms}
+    return {**_EXISTS, **count_values(len(topic.partitions), topic.replication_factor), **setting_values(configs)}
 
 
 def _declared_topic(wanted: DeclaredTopic, topic: Topic | None) -> Values:
     factor = wanted.replication_factor if topic is None or topic.replication_factor else None
-    return {**_EXISTS, **_counts(wanted.partitions, factor), **_settings(wanted.configs or {})}
-
-
-def _counts(*counts: int | None) -> Values:
-    return {field: str(count) for field, count in zip(COUNTS, counts, strict=True) if count}
-
-
-def _settings(configs: Values) -> Values:
-    return {
-        name: value
-        for name, value in configs.items()
-        if name not in OF_A_MOVE and not is_secret_setting(name, str(value))
-    }
-
-
-def _limits(limits: Mapping[str, float | None]) -> Values:
-    return {name: None if limit is None else str(quotas.exact(limit)) for name, limit in limits.items()}
+    return {**_EXISTS, **count_values(wanted.partitions, factor), **setting_values(wanted.configs or {})}
 
 
 def _kept_topic(wanted: DeclaredTopic, kept: Values) -> DeclaredTopic:
@@ -170,7 +125,7 @@ def _kept_topic(wanted: DeclaredTopic, kept: Values) -> DeclaredTopic:
 
 
 def _kept_quota(wanted: DeclaredQuota, kept: Values) -> DeclaredQuota:
-    limits = {**_limits(wanted.limits), **kept}
+    limits = {**limit_values(wanted.limits), **kept}
     return wanted._replace(limits={name: float(limit) for name, limit in limits.items() if limit is not None})
 
 

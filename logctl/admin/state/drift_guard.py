@@ -20,9 +20,10 @@ from logctl.admin.journal.declarations import identified_cluster
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.state.authors import Authors, store_earlier_adoptions
-from logctl.admin.state.compared import SET, Compared, changed_values
+from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_text import kept_warning, refusal, reverted_warning
 from logctl.admin.state.three_way import Comparison, LastApplied
+from logctl.admin.team.field_values import SET, changed_values
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
 from logctl.tier.names import TOPIC_SWITCH
 

@@ -11,7 +11,7 @@ from logctl.admin.changes.drift import EXISTENCE, Difference
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.wording import join_names
-from logctl.admin.state.compared import COUNTS
+from logctl.admin.team.field_values import COUNTS
 from logctl.common.errors import Declined
 
 _SHOWN: Final = 20

@@ -26,7 +26,8 @@ from logctl.admin.journal.applied import Applied, Values, applied_name
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
-from logctl.admin.state.compared import COUNTS, Compared, is_same
+from logctl.admin.state.compared import Compared
+from logctl.admin.team.field_values import COUNTS, is_same
 
 
 class LastApplied(NamedTuple):
