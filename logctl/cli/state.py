@@ -116,7 +116,7 @@ def _print_export(exported: Exported, form: Format) -> None:
 
 
 @local_listing(LINT_FINDINGS)
-@with_arguments_of("state", "apply", ("files", "parameters"))
+@with_arguments_of("state", "apply", ("files", "parameters", "strimzi_users"))
 def lint_command(
     session: None,
     declared: Arguments,
@@ -137,7 +137,9 @@ def lint_command(
 
     if not declared["files"] or rules == "":
         raise UsageError("a file name is missing", "write `logctl state lint FILE... [--rules FILE]`")
-    findings = lint_state(declared["files"], rules, declared["parameters"] or {})
+    findings = lint_state(
+        declared["files"], rules, declared["parameters"] or {}, strimzi_users=declared["strimzi_users"]
+    )
     kinds = {finding["kind"] for finding in findings}
     code = Exit.USAGE if "error" in kinds else Exit.DECLINED if "broken-rule" in kinds else Exit.DONE
     return lint_view(findings)._replace(code=code)
@@ -147,7 +149,17 @@ def lint_command(
 @with_arguments_of(
     "state",
     "apply",
-    ("files", "delete", "parameters", "throttle", "allow", "set_passwords", "start_groups", "on_drift"),
+    (
+        "files",
+        "delete",
+        "parameters",
+        "throttle",
+        "allow",
+        "set_passwords",
+        "start_groups",
+        "on_drift",
+        "strimzi_users",
+    ),
 )
 def plan_command(
     session: Session,

@@ -51,6 +51,9 @@ def apply(
             "a shared cluster -y refuses a revert that deletes records or gives back withdrawn access."
         ),
     ] = None,
+    strimzi_users: Annotated[
+        bool, Argument("Also read the ACLs and quotas of Strimzi's KafkaUser resources. Credentials are not changed.")
+    ] = False,
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -69,4 +72,5 @@ def apply(
         set_passwords,
         start_groups or "empty",
         on_drift,
+        strimzi_users,
     )

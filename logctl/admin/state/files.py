@@ -28,9 +28,8 @@ two owners of one thing would undo each other's changes again and again. All the
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -41,14 +40,14 @@ from logctl.admin.plugins import declaration, plugins
 from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.state.acl_presets import preset_rules
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
-from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, tool_of
+from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, file_matches, tool_of, unread_users
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
+from logctl.admin.state.strimzi_users import KafkaUser
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.users import users
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError
-from logctl.common.files.text import encoding_of
 from logctl.common.patterns import matches
 from logctl.security.acl import CLUSTER_NAME
 
@@ -166,6 +165,9 @@ class Declared(NamedTuple):
     spared: Mapping[tuple[str, str], str] = {}
     kept: frozenset[tuple[str, str]] = frozenset()
     """By kind and name, the undeclared resources that stay because they are drift."""
+    kafka_users: Mapping[tuple[str, str], KafkaUser] = {}
+    skipped: str = ""
+    """A clause that says which parts of the input are not applied."""
 
     @property
     def topics(self) -> list[DeclaredTopic]:
@@ -207,6 +209,7 @@ def load_state(
     deletes: bool = False,
     parameters: Mapping[str, Any] | None = None,
     attempt: Attempt = nullcontext,
+    strimzi_users: bool = False,
 ) -> Declared:
     """What the files (and those in the folders) declare. `deletes`: undeclared resources are to be deleted. Raises
     UsageError that names file, line and field."""
@@ -214,7 +217,7 @@ def load_state(
     documents = list(_documents(files, parameters or {}, attempt))
     if deletes:
         _refuse_valueless_sections(documents)
-    declared = declared_in(documents, files, attempt)
+    declared = declared_in(documents, files, attempt, strimzi_users=strimzi_users)
     if unread := _in_subfolders(paths, files, parameters or {}, deletes):
         warning = f"subfolders are not read: {join_names(list(unread))}; to apply these files, name their folders too"
         items = [item for items in unread.values() for item in items if deletes]
@@ -222,6 +225,9 @@ def load_state(
         if deletes:
             warning += "; --delete treats the resources in logctl's unread state files as undeclared"
         declared = declared._replace(warnings=(*declared.warnings, warning), spared=spared)
+        declared = declared._replace(skipped=declared.skipped or "the files in subfolders were skipped")
+        if deletes and strimzi_users:
+            declared = declared._replace(kafka_users={**unread_users(unread), **declared.kafka_users})
     if not declared.owners:
         message = f"no topics, ACLs or other resources are declared in {', '.join(files)}"
         raise UsageError(message, "; ".join(declared.warnings))
@@ -240,14 +246,9 @@ def _in_subfolders(
             is_hidden = any(part.startswith(".") for part in file.relative_to(folder).parts)
             if suffix in (".yaml", ".yml", ".json") and not is_hidden and file.resolve() not in read:
                 items = _items_if_valid(str(file), given, deletes)
-                if items or suffix != ".json":
+                if items or suffix != ".json" or file_matches(str(file), r"kind\W+KafkaUser"):
                     unread[str(file)] = items
     return unread
-
-
-def _readable_part(data: bytes) -> str:
-    mark, encoding = encoding_of(data)
-    return data[len(mark) :].decode(encoding, "replace")
 
 
 def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
@@ -255,10 +256,9 @@ def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
     except UsageError as error:
-        with suppress(OSError):
-            if deletes and re.search(r"(?m)^meta:|kind\W+KafkaTopic", _readable_part(Path(file).read_bytes())):
-                hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
-                raise UsageError(error.message, hint) from error
+        if deletes and file_matches(file, r"(?m)^meta:|kind\W+KafkaTopic"):
+            hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
+            raise UsageError(error.message, hint) from error
         return []
 
 
@@ -299,19 +299,26 @@ def _refuse_valueless_sections(documents: Iterable[Value]) -> None:
                 )
 
 
-def declared_in(documents: Iterable[Value], files: Sequence[str] = (), attempt: Attempt = nullcontext) -> Declared:
+def declared_in(
+    documents: Iterable[Value],
+    files: Sequence[str] = (),
+    attempt: Attempt = nullcontext,
+    *,
+    strimzi_users: bool = False,
+) -> Declared:
     """What the documents declare together. Raises UsageError."""
     items: list[Item] = []
     scopes: dict[str, list[OwnerScope]] = {}
     sections: set[tuple[str, str]] = set()
-    foreign = ForeignTopics()
+    foreign = ForeignTopics(reads_users=strimzi_users)
     for document in documents:
         if tool := tool_of(document):
             with attempt():
-                for topic, position in foreign.read(document):
-                    _checked(position, CreateTopic(topic.name))
-                    items.append(Item("topics", topic, tool, position))
+                for wanted, position in foreign.read(document):
+                    items.append(_foreign_item(wanted, tool, position))
                     scopes.setdefault(tool, [])
+            if foreign.users:
+                scopes.setdefault(STRIMZI, [])
             continue
         fields = {name: value for name, value in document.pairs().items() if not value.is_null}
         with attempt():
@@ -328,7 +335,17 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = (), attempt: 
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
     declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
     _refuse_conflicts(declared, attempt)
-    return declared
+    return declared._replace(kafka_users=foreign.users, skipped=foreign.remark)
+
+
+def _foreign_item(wanted: DeclaredTopic | Rule | Quota, tool: str, position: Value) -> Item:
+    if isinstance(wanted, Rule):
+        return Item("acls", wanted, tool, position)
+    if isinstance(wanted, Quota):
+        _checked(position, ChangeQuota(wanted.subject, wanted.limits))
+        return Item("quotas", DeclaredQuota(wanted.subject, dict(wanted.limits)), tool, position)
+    _checked(position, CreateTopic(wanted.name))
+    return Item("topics", wanted, tool, position)
 
 
 def _items(kind: str, section: Value, owner: str, attempt: Attempt) -> Iterator[Item]:

@@ -1,27 +1,37 @@
-"""Reads the topic files of other tools: Strimzi's KafkaTopic resources, and topicctl's topic configs."""
+"""Reads the files of other tools: Strimzi's KafkaTopic and KafkaUser resources, and topicctl's topic configs."""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from difflib import get_close_matches
+from pathlib import Path
 from typing import Final
 
-from logctl.admin.changes.documents import Value
+from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.documents import Value, read_documents
 from logctl.admin.listings.wording import join_names
+from logctl.admin.quotas.quotas import Quota
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
+from logctl.admin.state.strimzi_users import USERS_OPTION, KafkaUser, KafkaUsers, declared_access
+from logctl.common.errors import UsageError
+from logctl.common.files.text import encoding_of
 
 STRIMZI: Final = "strimzi"
 TOPICCTL: Final = "topicctl"
 _STRIMZI_SPEC: Final = ("topicName", "partitions", "replicas", "config")
-_SKIPPING_ANNOTATIONS: Final = {"strimzi.io/managed": "false", "strimzi.io/pause-reconciliation": "true"}
+_PAUSED: Final = {"strimzi.io/pause-reconciliation": "true"}
+_SKIPPING_ANNOTATIONS: Final = {"topic": {"strimzi.io/managed": "false", **_PAUSED}, "user": _PAUSED}
+_KUBERNETES_NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?")
 _TOPICCTL_META: Final = ("name", "cluster", "region", "environment", "description", "labels", "consumers")
 _TOPICCTL_SPEC: Final = ("partitions", "replicationFactor", "retentionMinutes", "settings", "placement", "migration")
 _PLACEMENT: Final = ("strategy", "picker", "staticAssignments", "staticRackAssignments")
 _VARIABLE: Final = re.compile(r"\$\{(\w+)\}|\$(\w+)")
 _FLOAT: Final = re.compile(r"-?\d+(\.\d+)?[eE][-+]?\d\d?|-?\d+\.0+")
+
+Declarations = Iterator[tuple[DeclaredTopic | Rule | Quota, Value]]
 
 
 def tool_of(document: Value) -> str | None:
@@ -42,7 +52,10 @@ def _is_kustomization(document: Value) -> bool:
 class ForeignTopics:
     """Reads the documents of one command, and collects what logctl does not carry out."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, reads_users: bool = False) -> None:
+        self.users: dict[tuple[str, str], KafkaUser] = {}
+        self._kinds = ("KafkaTopic", "KafkaUser") if reads_users else ("KafkaTopic",)
+        self._has_unread_users = False
         self._omissions: dict[str, list[str]] = {}
         self._clusters: dict[tuple[str, str], tuple[str, str]] = {}
 
@@ -50,15 +63,21 @@ class ForeignTopics:
     def warnings(self) -> tuple[str, ...]:
         return tuple(f"{join_names(positions)}: {sentence}" for sentence, positions in self._omissions.items())
 
-    def read(self, document: Value) -> Iterator[tuple[DeclaredTopic, Value]]:
-        """Yield each topic of a document with its position. Raises UsageError."""
+    @property
+    def remark(self) -> str:
+        """What a plan without steps says about the omissions."""
+        advice = f" ({USERS_OPTION} reads the KafkaUser documents)" if self._has_unread_users else ""
+        return f"parts of the files were skipped{advice}" if self._omissions else ""
+
+    def read(self, document: Value) -> Declarations:
+        """Yield each topic, ACL and quota of a document with its position. Raises UsageError."""
         read = self._strimzi if tool_of(document) == STRIMZI else self._topicctl
-        for topic, position in read(document):
-            if topic.name.startswith("__"):
-                self._omit(position, f"topic {topic.name} is skipped: the prefix __ marks an internal topic")
-                yield topic._replace(is_skipped=True), position
+        for wanted, position in read(document):
+            if isinstance(wanted, DeclaredTopic) and wanted.name.startswith("__"):
+                self._omit(position, f"topic {wanted.name} is skipped: the prefix __ marks an internal topic")
+                yield wanted._replace(is_skipped=True), position
             else:
-                yield topic, position
+                yield wanted, position
 
     def _omit(self, position: Value, sentence: str) -> None:
         self._omissions.setdefault(sentence, []).append(position.where)
@@ -68,44 +87,71 @@ class ForeignTopics:
             text = fields[name].value_text()
             first, where = self._clusters.setdefault((tool, name), (text, fields[name].where))
             if text != first:
-                message = f"the topics are meant for different clusters: {text} here, and {first} in {where}"
-                raise fields[name].wrong(message, "apply the topics of one cluster at a time")
+                message = f"the resources are meant for different clusters: {text} here, and {first} in {where}"
+                raise fields[name].wrong(message, "apply the resources of one cluster at a time")
 
-    def _strimzi(self, resource: Value) -> Iterator[tuple[DeclaredTopic, Value]]:
+    def _strimzi(self, resource: Value) -> Declarations:
         if _is_kustomization(resource):
             self._omit(resource, "the Kustomization is not applied; for its patches, apply `kubectl kustomize` output")
             return
         fields = resource.fields(resource.pairs(), required=("apiVersion", "kind"))
         kind, version = fields["kind"].text(), fields["apiVersion"].text()
-        if kind in ("List", "KafkaTopicList"):
+        if kind == "List" or kind in (f"{name}List" for name in self._kinds):
             for entry in fields["items"].each() if "items" in fields else ():
                 yield from self._strimzi(entry)
-        elif kind == "KafkaTopic" and version.startswith("kafka.strimzi.io/"):
-            yield self._kafka_topic(resource), resource
-        elif kind != "KafkaTopic" and get_close_matches(kind.lower(), ["kafkatopic"], cutoff=0.9):
-            raise fields["kind"].wrong(f"there is no kind {kind!r}", "write `kind: KafkaTopic`")
+        elif kind in self._kinds and version.startswith("kafka.strimzi.io/"):
+            yield from self._kafka_user(resource) if kind == "KafkaUser" else [(self._kafka_topic(resource), resource)]
+        elif kind in ("KafkaUser", "KafkaUserList") and version.startswith("kafka.strimzi.io/"):
+            self._has_unread_users = True
+            self._omit(resource, f"{kind} of {version} is not applied: add {USERS_OPTION} for its ACLs and quotas")
         else:
-            self._omit(resource, f"{kind} of {version} is not applied: logctl reads only Strimzi's KafkaTopic")
+            for name in self._kinds:
+                if kind != name and get_close_matches(kind.lower(), [name.lower()], cutoff=0.9):
+                    raise fields["kind"].wrong(f"there is no kind {kind!r}", f"write `kind: {name}`")
+            kinds = " and ".join(self._kinds)
+            self._omit(resource, f"{kind} of {version} is not applied: logctl reads only Strimzi's {kinds}")
 
-    def _kafka_topic(self, resource: Value) -> DeclaredTopic:
+    def _metadata_and_spec(self, resource: Value) -> tuple[dict[str, Value], Value | None]:
         fields = resource.fields(("apiVersion", "kind", "metadata", "spec", "status"), required=("metadata",))
         metadata = fields["metadata"].fields(fields["metadata"].pairs(), required=("name",))
-        spec = fields["spec"].fields(_STRIMZI_SPEC) if "spec" in fields else {}
-        name = spec.get("topicName", metadata["name"]).text()
         self._require_one_cluster(STRIMZI, metadata | _pairs(metadata, "labels"), "namespace", "strimzi.io/cluster")
+        return metadata, fields.get("spec")
+
+    def _skips(self, resource: Value, metadata: Mapping[str, Value], noun: str, name: str) -> bool:
+        """Return whether Strimzi would not apply the resource, and note the reason."""
+        skipping = _SKIPPING_ANNOTATIONS[noun]
         reasons = [
             f"the annotation {key} is {value.text()}"
             for key, value in _pairs(metadata, "annotations").items()
-            if key in _SKIPPING_ANNOTATIONS and value.value_text().lower() == _SKIPPING_ANNOTATIONS[key]
+            if key in skipping and value.value_text().lower() == skipping[key]
         ]
         if "deletionTimestamp" in metadata:
             reasons.append("the resource has a deletionTimestamp")
         if reasons:
-            self._omit(resource, f"this declaration of topic {name} is skipped: {reasons[0]}")
+            self._omit(resource, f"this declaration of {noun} {name} is skipped: {reasons[0]}")
+        return bool(reasons)
+
+    def _kafka_topic(self, resource: Value) -> DeclaredTopic:
+        metadata, section = self._metadata_and_spec(resource)
+        spec = section.fields(_STRIMZI_SPEC) if section else {}
+        name = spec.get("topicName", metadata["name"]).text()
+        if self._skips(resource, metadata, "topic", name):
             return DeclaredTopic(name, is_skipped=True)
         return DeclaredTopic(name, _count(spec, "partitions"), _count(spec, "replicas"), _settings(spec, "config"))
 
-    def _topicctl(self, document: Value) -> Iterator[tuple[DeclaredTopic, Value]]:
+    def _kafka_user(self, resource: Value) -> Declarations:
+        metadata, spec = self._metadata_and_spec(resource)
+        if not _KUBERNETES_NAME.fullmatch(name := metadata["name"].text()):
+            hint = "use lower-case letters, digits, '-' and '.'"
+            raise metadata["name"].wrong(f"{name!r} is not a valid name of a KafkaUser", hint)
+        if first := self.users.get(("users", name)):
+            raise resource.wrong(f"KafkaUser {name} is declared twice; first in {first.where}")
+        user = KafkaUser(name, resource.where, self._skips(resource, metadata, "user", name))
+        self.users |= dict.fromkeys(user.resource_keys(), user)
+        if spec and not user.is_skipped:
+            yield from declared_access(name, spec, self._omit)
+
+    def _topicctl(self, document: Value) -> Declarations:
         fields = document.fields(("meta", "spec"), required=("meta", "spec"))
         if other := fields["spec"].pairs().keys() & {"bootstrapAddrs", "acls"}:
             self._omit(document, f"spec.{min(other)} is not applied: logctl reads only topicctl's topic files")
@@ -126,6 +172,31 @@ class ForeignTopics:
         throttle_mb, batch = (_count(migration, name, least=0) for name in ("throttleMB", "partitionBatchSize"))
         counts = _count(spec, "partitions"), _count(spec, "replicationFactor")
         yield DeclaredTopic(meta["name"].text(), *counts, configs, throttle_mb and throttle_mb * 10**6, batch), document
+
+
+def unread_users(files: Iterable[str]) -> KafkaUsers:
+    """Return the KafkaUsers of files that are not applied, as skipped. Raises UsageError if such a file is invalid."""
+    users = {}
+    for file in (file for file in files if file_matches(file, r"kind\W+KafkaUser")):
+        reader = ForeignTopics(reads_users=True)
+        try:
+            for document in filter(tool_of, read_documents(file)):
+                list(reader.read(document))
+        except UsageError as error:
+            hint = "--delete could delete the access of this file's users: repair the file, or name the files to apply"
+            raise UsageError(error.message, hint) from error
+        users |= {key: user._replace(is_skipped=True) for key, user in reader.users.items()}
+    return users
+
+
+def file_matches(file: str, pattern: str) -> bool:
+    """Return whether the readable part of a file contains a match of the regular expression."""
+    try:
+        data = Path(file).read_bytes()
+    except OSError:
+        return False
+    mark, encoding = encoding_of(data)
+    return bool(re.search(pattern, data[len(mark) :].decode(encoding, "replace")))
 
 
 def _pairs(fields: Mapping[str, Value], name: str) -> dict[str, Value]:

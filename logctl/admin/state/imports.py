@@ -70,6 +70,7 @@ class ApplyFiles(NamedTuple):
     set_passwords: bool = False
     start_groups: str = "empty"
     on_drift: str | None = None
+    strimzi_users: bool = False
     needs_passwords: bool = True
 
     def check(self) -> None:
@@ -78,7 +79,9 @@ class ApplyFiles(NamedTuple):
 
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
-        declared = load_state(self.paths, deletes=self.delete, parameters=self.parameters)
+        declared = load_state(
+            self.paths, deletes=self.delete, parameters=self.parameters, strimzi_users=self.strimzi_users
+        )
         _require_apis(session, declared)
         moves = factor_changes(session, declared, self.move_limits)
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))

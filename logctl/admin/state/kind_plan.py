@@ -8,6 +8,7 @@ from typing import NamedTuple
 from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.operation import Plan
 from logctl.admin.state.files import Declared, noun_of
+from logctl.admin.state.strimzi_users import user_key
 
 
 class KindPlan(NamedTuple):
@@ -32,6 +33,14 @@ def empty_kind_plan() -> KindPlan:
 def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | str, called: str) -> bool:
     """Whether this undeclared thing is in an owner's scope. It is then reported; the scopes of two owners are
     refused."""
+    if user := declared.kafka_users.get(user_key(kind, thing)):
+        if user.is_skipped or kind == "users":
+            return False
+        if not declared.claimants(kind, thing):
+            part.unverified.append(
+                f"{user.where}: KafkaUser {user.name} does not declare {called}; removing that needs --delete and a "
+                f"state file with `owner: strimzi` and `scope.{kind}`"
+            )
     claimants = [] if (noun_of(kind).lower(), str(thing)) in declared.kept else declared.claimants(kind, thing)
     if len(claimants) > 1:
         part.refused.append(

@@ -26,7 +26,9 @@ from logctl.local.topic_settings import check_topic_setting
 _POSITION: Final = re.compile(r"([^:]+):(\d+)(?::\d+)?: (.*)", re.DOTALL)
 
 
-def lint_state(paths: Sequence[str], rules_path: str | None, parameters: Mapping[str, str]) -> list[LintFinding]:
+def lint_state(
+    paths: Sequence[str], rules_path: str | None, parameters: Mapping[str, str], *, strimzi_users: bool = False
+) -> list[LintFinding]:
     """Return the findings about the files by file and line, with the undecided rules last."""
     lint, rules = _Lint(), SiteRules([], [])
     if rules_path is not None:
@@ -34,7 +36,7 @@ def lint_state(paths: Sequence[str], rules_path: str | None, parameters: Mapping
             rules = read_rules(rules_path, checks_types=True)
     of_rules = len(lint.findings)
     try:
-        lint.check(load_state(paths, parameters=parameters, attempt=lint.attempt), rules)
+        lint.check(load_state(paths, parameters=parameters, attempt=lint.attempt, strimzi_users=strimzi_users), rules)
     except UsageError as error:
         if len(lint.findings) == of_rules:  # otherwise the error only says that no file was left
             lint.add("error", error.message, error.hint)

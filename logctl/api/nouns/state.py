@@ -23,6 +23,7 @@ class StateCommands(StateExport):
         set_passwords: bool = False,
         start_groups: Literal["empty", "all", "none"] | None = None,
         on_drift: Literal["keep", "refuse", "revert"] | None = None,
+        strimzi_users: bool = False,
     ) -> Plan:
         """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -40,5 +41,6 @@ class StateCommands(StateExport):
                 members.
             on_drift: What to do with values that were changed outside the files since the last apply. Default: revert,
                 but on a shared cluster -y refuses a revert that deletes records or gives back withdrawn access.
+            strimzi_users: Also read the ACLs and quotas of Strimzi's KafkaUser resources. Credentials are not changed.
         """
         return self._change("state apply", locals())
