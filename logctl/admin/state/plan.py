@@ -43,6 +43,7 @@ from logctl.admin.users import users
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import OperationFailed
 
+_MATCHES: Final = "the cluster already matches the state files"
 _PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
 
 
@@ -201,6 +202,8 @@ class ApplyState(NamedTuple):
                 unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
             else:
                 note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
+        if self.declared.skipped:
+            note = f"{note.replace(_MATCHES, 'no differences found')}; {self.declared.skipped}"
         return whole._replace(
             notes=() if whole.steps else (note,),
             warnings=(
@@ -231,7 +234,7 @@ def _unchanged_note(undeclared: Sequence[str], unverified: Sequence[str]) -> str
         remarks.append(f"the cluster has {counted(len(undeclared), 'undeclared item')}, which only --delete removes")
     if unverified:
         remarks.append("the declarations hold, except for those that logctl could not compare or apply")
-    return "; ".join(remarks) or "the cluster already matches the state files"
+    return "; ".join(remarks) or _MATCHES
 
 
 def _refuse(sentences: list[str]) -> None:
