@@ -15,6 +15,11 @@ parameters:
   quiet: {type: duration, description: How long the topic must have been unused., default: 7d}
   grace: {type: duration, description: How long the topic is blocked before its deletion., default: 24h}
 steps:
+  - name: ${topic} exists, or was retired
+    check: >-
+      topics.exists(t, t.name == topic)
+      || runs.exists(r, r.playbook == 'retire-topic' && r.state == 'done' && r.parameters.topic == topic)
+    otherwise: topic ${topic} does not exist; see `logctl topic list`
   - name: say if ${topic} is already gone
     when: "!topics.exists(t, t.name == topic)"
     tell: "topic ${topic} does not exist: nothing to do"

@@ -149,6 +149,7 @@ class PlaybookRun:
         """Why the change of a step had nothing to do."""
         self._changed = False
         self._step_records: dict[str, PlaybookStepRecord] = {}
+        self._repeating_loops: set[str] = set()
         """The last record of each step, with the hidden output that the journal lacks."""
 
     def cancel(self) -> None:
@@ -350,6 +351,8 @@ class PlaybookRun:
             items = variables.items(loop, self._now(), self._front.nodes)
             self._writes.items(key, items, variables.shared_fields(loop))
         shape = shape_of_entries(items)
+        if len(items) > 1:
+            self._repeating_loops.add(f"{key}.{loop.noun}=")
         for prefix, item in keyed_items(key, loop, items):
             inner = variables.inside(loop.variable, item, shape)
             with self._applying_on_failure(step, key):
@@ -364,15 +367,16 @@ class PlaybookRun:
             return (
                 yield from wait_for_condition(self._session, variables.with_deadline(kind, self._now()), key, variables)
             )
+        is_repeated = key.startswith(tuple(self._repeating_loops))
         if isinstance(kind, PauseStep):
             duration_s = variables.duration_s(kind.duration, self._now())
             waiting = self._pause(key, duration_s)
-            return (yield from waiting if "=" in key and duration_s < _LONG_PAUSE_S else self._unlocked(key, waiting))
+            return (yield from waiting if is_repeated and duration_s < _LONG_PAUSE_S else self._unlocked(key, waiting))
         if isinstance(kind, RemoteStep):
             return (yield from self._remote(step, kind, key, variables))
         if isinstance(kind, ApprovalStep):
             asking = self._approval(shown(variables.filled(kind.question, self._now())))
-            yield from asking if "=" in key else self._unlocked(key, asking)
+            yield from asking if is_repeated else self._unlocked(key, asking)
             return True
         assert isinstance(kind, TellStep)
         yield PlaybookTells(shown_lines(variables.filled(kind.text, self._now())))

@@ -46,8 +46,9 @@ def test_the_runs_own_later_change_is_no_drift(plan, kafka, name, later):
     assert topics(kafka, name) == {"-work"}
 
 
-def test_another_playbook_runs_during_an_approval_and_its_drift_ends_the_run(plan, kafka, name):
-    steps = SET, "{approve: Continue, on_failure: continue}", WORK
+@pytest.mark.parametrize("ask", ["{approve: Continue, on_failure: continue}", f"{{for_each: [a], steps: [{ASK}]}}"])
+def test_another_playbook_runs_during_an_approval_and_its_drift_ends_the_run(plan, kafka, name, ask):
+    steps = SET, ask, WORK
 
     def meanwhile(question):
         with pytest.raises(Declined, match="same parameters"):
@@ -66,7 +67,8 @@ def test_a_report_runs_while_another_playbook_holds_the_lock(plan):
         return plan("{tell: fine}").apply().reports == ("fine",)
 
     assert (
-        plan(SET, f"{{for_each: [a], steps: [{ASK}]}}").apply(yes=True, approve=meanwhile).document["state"] == "done"
+        plan(SET, f"{{for_each: [a, b], steps: [{ASK}]}}").apply(yes=True, approve=meanwhile).document["state"]
+        == "done"
     )
 
 

@@ -107,6 +107,7 @@ def test_a_topic_in_use_is_not_blocked(untidy, unused):
     untidy.commit(unused, unused, {0: 1})
     assert "may still read" in retire(untidy, unused, code=1).err
     assert "may still read" in retire(untidy, "orders", quiet="1ms", code=1).err
+    assert "does not exist" in retire(untidy, "ordres", code=1).err
     assert "was written" in retire(untidy, "scratch", code=1).err
     assert "Kafka Streams" in retire(untidy, "__consumer_offsets", quiet="1ms", code=1).err
     assert (acls_of(untidy), set(untidy.metadata().topics)) == (acls, topics)
