@@ -23,6 +23,15 @@ class Severity(IntEnum):
     """The change does harm that its command does not state: data, access or availability is lost."""
 
 
+class Urgency(IntEnum):
+    """The order of warnings."""
+
+    FIRST = 0
+    USUAL = 1
+    LAST = 2
+    """The warning needs a decision, but the plan does no harm."""
+
+
 class ListedConsequence(TypedDict):
     kind: Annotated[str, "stable name of the consequence, such as records-deleted"]
     severity: Annotated[str, "note, or warning for harm that the command does not state"]
@@ -48,6 +57,7 @@ class Consequence(NamedTuple):
     advice: str = ""
     label: str = ""
     replaces: tuple[str, ...] = ()
+    urgency: Urgency = Urgency.USUAL
 
     @property
     def sentence(self) -> str:

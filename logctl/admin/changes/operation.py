@@ -7,7 +7,7 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import chain
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, runtime_checkable
@@ -96,6 +96,8 @@ class StateFiles(NamedTuple):
     on_drift: str | None = None
     drift: tuple[Difference, ...] | None = None
     """The drift that the plan reverts or keeps; None until a stored plan is compared again."""
+    edits: tuple[Difference, ...] = ()
+    declared: Collection[Resource] = ()
     consequences: tuple[Consequence, ...] = ()
     unprompted_refusal: LogctlError | None = None
 

@@ -12,7 +12,8 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
-from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity
+from logctl.admin.changes.consequence import BROKER_CHART, BROKER_LOAD, Consequence, Severity, Urgency
+from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -79,6 +80,7 @@ class Preview(NamedTuple):
     tables: list[tuple[PreviewTable, list[PreviewLine]]]
     differences: list[PreviewLine]
     cut_table: Callable[[int], tuple[PreviewTable, list[PreviewLine]]] | None = None
+    last_line: str = ""
 
     def text(self, draw: DrawTable, width: int | None = None) -> str:
         """Return the blocks with empty lines between them. `draw` formats a table as the front end does. `width`: of
@@ -97,6 +99,7 @@ class Preview(NamedTuple):
             lines_text(self.steps, width),
             *(draw(table.columns, table.rows) + lines_text(below, width) for table, below in self.tables),
             lines_text(self.differences),
+            self.last_line and f"{self.last_line}\n",
         ]
         return "\n".join(filter(None, blocks))
 
@@ -134,9 +137,10 @@ def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: s
     return "".join(f"{piece}\n" for piece in pieces)
 
 
-def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_title: bool = True) -> Preview:
-    """Return the preview. `hint`: how the front end gets to the verbose preview. `shows_title`: whether the front end
-    shows the plan's title, which then replaces a single step with the same words."""
+def preview(plan: Plan, *, verbose: bool = False, hint: str | None = SHELL_HINT, shows_title: bool = True) -> Preview:
+    """Return the preview. `hint`: how the front end gets to the verbose preview; None cuts nothing.
+    `shows_title`: whether the front end shows the plan's title, which then replaces a single step with the same words.
+    """
     more = None if verbose else hint
     changes = [change for change in plan.changes if _has_visible_states(change)]
     tables = [*tables_of(changes, plan.title), *step_tables(plan)]
@@ -166,7 +170,31 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
         [_shown_table(table, more) for table in tables],
         _difference_lines(changes) if verbose else [],
         partial(_shown_table, tables[0], more) if len(tables) == 1 and not tables[0].keeps_rows else None,
+        totals_line(plan),
     )
+
+
+def totals_line(plan: Plan) -> str:
+    """Return how many resources a plan of state files adds, changes and deletes, and its drifts; else ''."""
+    if not (files := plan.state_files):
+        return ""
+    added, changed, deleted = set[Resource](), set[Resource](), set[Resource]()
+    for resource, before, after in plan.without_implied_changes().changes:
+        if resource.kind == "replicas":
+            changed.add(Resource("topic", resource.name.partition(":")[0]))
+        elif before != after:
+            (added if _is_absent(before) else deleted if _is_absent(after) else changed).add(resource)
+    for resource, field, present, *_ in (*files.edits, *(files.drift or ())):
+        if field == EXISTENCE and resource in changed:  # such as a soft deletion
+            changed.remove(resource)
+            (deleted if present else added).add(resource)
+    counts = {"addition": added, "change": changed, "deletion": deleted, "drift": files.drift or ()}
+    ending = "" if not files.drift else " kept" if files.on_drift == OnDrift.KEEP else " reverted"
+    return ", ".join(counted(len(members), noun) for noun, members in counts.items()) + ending
+
+
+def _is_absent(state: Mapping[str, Any] | None) -> bool:
+    return state is None or ("limits" in state and set(state["limits"].values()) <= {None})
 
 
 def _only_deletes_described_topics(plan: Plan) -> bool:
@@ -197,8 +225,8 @@ def verdict_of(plan: Plan) -> str:
 def consequence_lines(
     consequences: Iterable[Consequence], warnings: Iterable[str] = (), more: str | None = None
 ) -> list[PreviewLine]:
-    """Return the warnings, then the labelled rows, then the other notes; each sentence once. `more`: the hint below a
-    list that was cut; None cuts nothing."""
+    """Return the warnings, the labelled rows, the harmless warnings and the notes; each sentence once. `more`: the hint
+    below a list that was cut; None cuts nothing."""
     entries = {
         (entry.label, entry.message, entry.kind == BROKER_CHART and index): entry  # each move has its own chart
         for index, entry in enumerate(consequences)
@@ -207,7 +235,7 @@ def consequence_lines(
     others = [Consequence("", Severity.WARNING, text) for text in (merged_by_partition(unstated) if more else unstated)]
     groups: dict[tuple[int, str], list[Consequence]] = {}
     for entry in (*(merged_by_kind(entries.values()) if more else entries.values()), *others):
-        rank = 1 if entry.label else 0 if entry.severity is Severity.WARNING else 2
+        rank = 1 if entry.label else 3 if entry.severity is Severity.NOTE else 2 if entry.urgency is Urgency.LAST else 0
         groups.setdefault((rank, entry.label), []).append(entry)
     label_cells = max((len(label) for _, label in groups), default=0) + 2
     lines = []
@@ -221,7 +249,7 @@ def consequence_lines(
             lines.append(_with_chart(line, entry, is_verbose=more is None))
             if entry.advice and entry.advice != next((later.advice for later in shown[index + 1 : index + 2]), ""):
                 lines.append(PreviewLine(entry.advice, LineRole.ASIDE, blank))
-        lines += _rest(len(members) - len(shown), ("warning", "row", "note")[rank], more, blank)
+        lines += _rest(len(members) - len(shown), ("warning", "row", "warning", "note")[rank], more, blank)
     return lines
 
 
@@ -235,12 +263,16 @@ def _with_chart(line: PreviewLine, entry: Consequence, *, is_verbose: bool) -> P
 
 
 def warning_sentences(plan: Plan) -> list[str]:
-    """Return the warnings of a plan that is carried out without a preview, each with its advice."""
+    """Return the warnings of a plan that is carried out without a preview, each with its advice, the worst first. Those
+    of state files are never cut, because they stand in a job's log."""
     entries = [entry for entry in plan.consequences or () if entry.severity is Severity.WARNING]
-    sentences = list(dict.fromkeys(entry.sentence for entry in merged_by_kind(entries)))
-    if len(sentences) > _SHOWN + 1:
+    harmful = [entry for entry in entries if entry.urgency is not Urgency.LAST]
+    sentences = list(dict.fromkeys(entry.sentence for entry in merged_by_kind(harmful)))
+    if len(sentences) > _SHOWN + 1 and not plan.state_files:
         sentences[_SHOWN:] = [f"and {len(sentences) - _SHOWN:,} more warnings; {SHELL_HINT}"]
-    return [*sentences, *merged_by_partition(unstated_warnings(plan.warnings, entries))]
+    stated = [*entries, *(plan.state_files.consequences if plan.state_files else ())]
+    sentences += merged_by_partition(unstated_warnings(plan.warnings, stated))
+    return sentences + [entry.sentence for entry in entries if entry.urgency is Urgency.LAST]
 
 
 def service_lines(plan: Plan) -> list[str]:

@@ -15,6 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
 _TIMEOUT_S: Final = 5.0
+_LOSSES: Final = ("topic-deleted", "records-deleted", "records-compacted")
 
 
 def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False) -> tuple[Consequence, ...]:
@@ -34,7 +35,11 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         for consequence in _estimated(estimate, plan, session)
         if not warnings_only or consequence.severity is Severity.WARNING
     ]
-    return tuple(sorted((*of_files, *consequences), key=lambda consequence: -consequence.severity))
+    return tuple(sorted((*of_files, *consequences), key=_worst_first))
+
+
+def _worst_first(consequence: Consequence) -> tuple[int, ...]:
+    return -consequence.severity, consequence.urgency, not consequence.severity or consequence.kind not in _LOSSES
 
 
 def _estimators(kind: str) -> list[Estimator]:

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.drift import EXISTENCE
+from logctl.admin.changes.drift import EXISTENCE, Difference
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.journal.applied import Values
@@ -17,7 +17,13 @@ from logctl.admin.quotas.quotas import DEFAULT
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item, noun_of
-from logctl.admin.team.field_values import COUNTS, SET, count_values, limit_values, setting_values
+from logctl.admin.team.field_values import (
+    COUNTS,
+    SET,
+    count_values,
+    limit_values,
+    setting_values,
+)
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.users import users
 
@@ -96,6 +102,30 @@ def undeclared_resources(
 def resource_of(section: str, name: str) -> Resource:
     """Return the resource of an entry in a section of the files."""
     return Resource(noun_of(section).lower(), name)
+
+
+def declaring_drift(declared: Declared, drift: Iterable[Difference], resources: Iterable[Compared]) -> Declared:
+    """Return the declarations of files that have adopted the drift."""
+    kept: dict[Resource, dict[str, str | None]] = {}
+    for difference in drift:
+        kept.setdefault(difference.resource, {})[difference.field] = difference.present
+    keeping = {compared.resource: compared.keeping for compared in resources}
+    items = []
+    for item in declared.items:
+        if (resource := resource_of(item.kind, str(item.wanted))) not in kept:
+            items.append(item)
+        elif EXISTENCE not in kept[resource] and (keep := keeping[resource]):
+            items.append(item._replace(wanted=keep(kept[resource])))
+    return declared._replace(items=tuple(items), kept=frozenset(kept))
+
+
+def compared_item(
+    item: Item, declared: Values, present: Values | None, keeping: Callable[[Values], object]
+) -> Compared:
+    """Return a resource of a service; `present` is None if the resource does not exist."""
+    values = {**_EXISTS, **{field: value for field, value in declared.items() if value is not None}}
+    present = {} if present is None else {**_EXISTS, **present}
+    return Compared(resource_of(item.kind, str(item.wanted)), item.owner, values, present, True, item, keeping)
 
 
 def _topic_values(topic: Topic | None, temporary: TemporarySettings) -> Values:

@@ -21,7 +21,7 @@ from logctl.admin.journal.journal import entry_time
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.state.authors import Authors, store_earlier_adoptions
 from logctl.admin.state.compared import Compared
-from logctl.admin.state.drift_text import kept_warning, refusal, reverted_warning
+from logctl.admin.state.drift_text import edit_row, kept_warning, refusal, reverted_warning
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.team.field_values import SET, changed_values
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
@@ -81,7 +81,11 @@ def _judged(plan: Plan, session: Session) -> Plan:
         reverted_warning(entry, harms.get(entry, ""), is_refused=bool(refused and entry in harms))
         for entry in sorted(drift, key=lambda entry: entry not in harms)
     )
-    files = files._replace(drift=drift, consequences=(*warnings, *files.consequences), unprompted_refusal=refused)
+    files = files._replace(
+        drift=drift,
+        consequences=(*warnings, *map(edit_row, files.edits), *files.consequences),
+        unprompted_refusal=refused,
+    )
     return plan._replace(state_files=files)
 
 

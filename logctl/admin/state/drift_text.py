@@ -6,15 +6,16 @@ import json
 from collections.abc import Sequence
 from typing import Any, Final
 
-from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
 from logctl.admin.changes.drift import EXISTENCE, Difference
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.wording import join_names
-from logctl.admin.team.field_values import COUNTS
+from logctl.admin.team.field_values import OPTIONAL, PRIVATE
 from logctl.common.errors import Declined
 
 _SHOWN: Final = 20
+_SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechanisms`"}
 
 
 def drift_sentence(drift: Difference) -> str:
@@ -25,9 +26,7 @@ def drift_sentence(drift: Difference) -> str:
         text = f"{subject} was {'created' if present else 'deleted'}"
     else:
         text = f"{resource} got {field}={present}" if present is not None else f"{resource} lost {field}"
-    who = (
-        f"by {author_text(author._asdict())} at {author.at}, in change {author.id}" if author else "outside the journal"
-    )
+    who = f"by {author_text(author._asdict())} at {author.at}, in change {author.id}" if author else "outside the files"
     wanted = f"; the file has {field}={declared}" if declared and field != EXISTENCE and resource.kind != "user" else ""
     return with_units(f"{text} {who}{wanted}")
 
@@ -35,13 +34,24 @@ def drift_sentence(drift: Difference) -> str:
 def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Consequence:
     message = f"this plan reverts drift{harm and f', which {harm}'}: {drift_sentence(drift)}"
     advice = "`state apply -y` refuses this revert without --on-drift" if is_refused else "--on-drift keep leaves drift"
-    return warning("changes-reverted", message, advice, **_fields(drift), refused=is_refused)
+    return warning("changes-reverted", message, advice, **_fields(drift), refused=is_refused)._replace(
+        urgency=Urgency.FIRST if harm else Urgency.USUAL
+    )
 
 
 def kept_warning(drift: Difference) -> Consequence:
-    return warning(
-        "drift-kept", f"drift is kept: {drift_sentence(drift)}", f"to adopt it, {_adoption(drift)}", **_fields(drift)
-    )
+    message, advice = f"drift is kept: {drift_sentence(drift)}", f"to adopt it, {_adoption(drift)}"
+    return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
+
+
+def edit_row(edit: Difference) -> Consequence:
+    """Return the row that sets an edit apart from the reverts of the same plan."""
+    resource, field, present, declared = edit[:4]
+    if field == EXISTENCE:
+        text = f"{'delete' if present else 'add'} {resource}"
+    else:
+        text = f"remove {field} of {resource}" if declared is None else f"set {field}={declared} of {resource}"
+    return note("file-edited", with_units(text), **_fields(edit))._replace(label="Edits of the files")
 
 
 def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
@@ -71,10 +81,15 @@ def _adoption(drift: Difference) -> str:
     """Return the edit after which the files declare the present value."""
     kind, field, where = drift.resource.kind, drift.field, drift.where
     if not where:
-        return f"add `- {drift.declaration}` to `{kind}s` of owner {drift.owner}"
+        return (
+            f"add `- {drift.declaration}` to `{kind}s` of owner {drift.owner}"
+            if drift.declaration
+            else f"copy its entry from `logctl state export` to a file of owner {drift.owner}"
+        )
     if field == EXISTENCE:
-        return f"remove the {'ACL' if kind == 'acl' else kind} from the entry at {where}"
-    section = "the entry" if field in COUNTS else {"quota": "`limits`", "user": "`mechanisms`"}.get(kind, "`configs`")
+        return f"remove {'the ACL from ' if kind == 'acl' else ''}the entry at {where}"
+    section = "the entry" if field in OPTIONAL else _SECTIONS.get(kind, "`config`")
+    field = field.removeprefix(PRIVATE)
     if drift.present is None:
         return f"remove `{field}` from {section} at {where}"
     value = drift.present if drift.present.lstrip("-").isdecimal() else json.dumps(drift.present)

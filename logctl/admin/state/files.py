@@ -181,13 +181,17 @@ class Declared(NamedTuple):
         return any(owner.limits(kind) for owner in self.owners)
 
     def scope_warnings(self, kind: str, existing: Iterable[Rule | str]) -> list[str]:
-        """Return the warnings about the scopes' patterns of a kind. Raises UsageError for a regular expression."""
+        """Return the warnings about a kind's misspelt scope patterns. Raises UsageError for a regular expression."""
         resources = [*existing, *(thing_of(item.wanted) for item in self.of(kind))]
         warnings = []
         for owner in self.owners:
             patterns = [pattern for scope in owner.scopes for pattern in scope.of(kind) or ()]
             place = f"owner {owner.name}'s `scope.{kind}` pattern"
-            warnings += [finding.sentence for finding in scope_findings(patterns, noun_of(kind), resources, place)]
+            warnings += [
+                finding.sentence
+                for finding in scope_findings(patterns, noun_of(kind), resources, place)
+                if finding.hint
+            ]
         return warnings
 
     def claimants(self, kind: str, thing: Rule | str) -> list[str]:

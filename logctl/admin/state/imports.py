@@ -6,17 +6,21 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
+from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
+from logctl.admin.state.compared import Compared, declaring_drift, resource_of
 from logctl.admin.state.drift_guard import file_sources, read_last_applied
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import empty_kind_plan
 from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_settings
+from logctl.admin.state.three_way import Comparison, LastApplied
+from logctl.admin.team.field_values import SET
 from logctl.admin.team.temporary_settings import read_temporary_settings
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.admin.users.users import refuse_unreadable
@@ -90,21 +94,36 @@ class ApplyFiles(NamedTuple):
             state = state._replace(cleanup=leftover_settings(session, declared))
         if declared.topics:
             state = state._replace(temporary=read_temporary_settings(session.cluster))
-        used = [section.module for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
-        if used:
-            operations = ServiceOperations([], [], empty_kind_plan())
-            session.deadline.renew()  # stdin may have taken long
-            for module in dict.fromkeys(used):
-                add = declaration(module, StateFormat).add_operations
-                add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)
-            session.deadline.renew()
-            state = state._replace(services=operations)
+        state = state._replace(services=self._services(session, declared))
         if self.on_drift or not state.wants().needs_no_broker:
-            sources = file_sources(self.paths, declared.files, self.parameters)
-            state = state._replace(
-                last_applied=read_last_applied(session, sources, self.on_drift), on_drift=self.on_drift
-            )
+            last = read_last_applied(session, file_sources(self.paths, declared.files, self.parameters), self.on_drift)
+            state = state._replace(last_applied=last, on_drift=self.on_drift)
+            if last and state.services and self.on_drift == OnDrift.KEEP:
+                state = state._replace(services=self._keeping_drift(session, declared, state.services, last))
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
+
+    def _services(self, session: Session, declared: Declared) -> ServiceOperations | None:
+        used = [section.module for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
+        if not used:
+            return None
+        operations = ServiceOperations([], [], empty_kind_plan(), [])
+        session.deadline.renew()  # stdin may have taken long
+        for module in dict.fromkeys(used):
+            add = declaration(module, StateFormat).add_operations
+            add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)
+        session.deadline.renew()
+        for section, name, owner in operations.report.in_scope if self.delete else ():
+            operations.compared.append(Compared(resource_of(section, str(name)), owner, {}, {EXISTENCE: SET}, True))
+        return operations
+
+    def _keeping_drift(
+        self, session: Session, declared: Declared, operations: ServiceOperations, last: LastApplied
+    ) -> ServiceOperations:
+        """Return the operations that leave the services' drift. The services validate those operations anew."""
+        if not (drift := [*Comparison(last, operations.compared, {}, deletes=self.delete).drift()]):
+            return operations
+        keeping = self._services(session, declaring_drift(declared, drift, operations.compared))
+        return (keeping or ServiceOperations([], [], empty_kind_plan(), []))._replace(compared=operations.compared)
 
 
 def _require_apis(session: Session, declared: Declared) -> None:

@@ -22,8 +22,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
-from logctl.admin.changes.consequence import Consequence, warning
-from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
+from logctl.admin.changes.consequence import Consequence, Severity, Urgency, warning
+from logctl.admin.changes.drift import Difference, OnDrift
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
@@ -31,7 +31,7 @@ from logctl.admin.journal.applied import applied_name
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
-from logctl.admin.state.compared import Compared, compared_resources, resource_of, undeclared_resources
+from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, resource_of, undeclared_resources
 from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.replication import FactorChanges
@@ -56,12 +56,13 @@ class ServiceOperations(NamedTuple):
     given: list[Operation]
     taken: list[Operation]
     report: KindPlan
+    compared: list[Compared]
 
     def part(self, snapshot: Snapshot) -> KindPlan:
         _refuse(self.report.refused)
         given = [operation.plan(snapshot) for operation in self.given]
         taken = [operation.plan(snapshot) for operation in reversed(self.taken)]
-        return self.report._replace(given=given, taken=taken)
+        return self.report._replace(given=given, taken=taken, in_scope=[])
 
 
 class ApplyState(NamedTuple):
@@ -110,8 +111,9 @@ class ApplyState(NamedTuple):
         self._refuse_unseen(snapshot)
         parts = self._parts(snapshot)
         if self.last_applied is None:
-            return self._merged(parts, snapshot)._replace(state_files=StateFiles(drift=()))
+            return self._merged(parts, snapshot)
         resources = [*compared_resources(self.declared, snapshot, self.temporary)]
+        resources += self.services.compared if self.services else ()
         if self.delete:
             resources += undeclared_resources(
                 (entry for part in parts for entry in part.in_scope), snapshot, self.temporary
@@ -123,27 +125,28 @@ class ApplyState(NamedTuple):
         if state is not self and not plan.steps:
             plan = plan._replace(notes=("the state files have no edit to apply, and the drift is kept",))
         owners = {owner.name for owner in self.declared.owners}
-        names = {applied_name(resource_of(item.kind, str(item.wanted))) for item in self.declared.items}
-        entries = [*comparison.new_entries(keeps=keeps), *comparison.retired_entries(names, owners)]
+        declared = {resource_of(item.kind, str(item.wanted)) for item in self.declared.items}
+        entries = [
+            *comparison.new_entries(keeps=keeps),
+            *comparison.retired_entries({*map(applied_name, declared)}, owners),
+        ]
         deleted = {compared.resource for compared in resources if not compared.item} - state.declared.kept
         forgotten = sorted(self.last_applied.entries.keys() & map(applied_name, deleted))
-        warnings = self._first_apply(plan, owners - comparison.known_owners)
-        files = StateFiles([entry._asdict() for entry in entries], forgotten, self.on_drift, drift, warnings)
+        files = plan.state_files or StateFiles()
+        files = files._replace(
+            applied=[entry._asdict() for entry in entries],
+            forgotten=forgotten,
+            on_drift=self.on_drift,
+            drift=drift,
+            edits=tuple(comparison.edits()),
+            declared=declared,
+            consequences=(*self._first_apply(plan, owners - comparison.known_owners), *files.consequences),
+        )
         return plan._replace(state_files=files)
 
     def _keeping(self, drift: Sequence[Difference], resources: Sequence[Compared]) -> ApplyState:
         """Return the operation for files that declare the drift."""
-        kept: dict[Resource, dict[str, str | None]] = {}
-        for difference in drift:
-            kept.setdefault(difference.resource, {})[difference.field] = difference.present
-        keeping = {compared.resource: compared.keeping for compared in resources}
-        items = []
-        for item in self.declared.items:
-            if (resource := resource_of(item.kind, str(item.wanted))) not in kept:
-                items.append(item)
-            elif EXISTENCE not in kept[resource] and (keep := keeping[resource]):
-                items.append(item._replace(wanted=keep(kept[resource])))
-        declared = self.declared._replace(items=tuple(items), kept=frozenset(kept))
+        declared = declaring_drift(self.declared, drift, resources)
         moved = {topic.name for topic in declared.topics if topic.replication_factor}
         factors = {name: factor for name, factor in self.moves.factors.items() if name in moved} if self.moves else {}
         return self._replace(
@@ -196,10 +199,13 @@ class ApplyState(NamedTuple):
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
         whole = merge_plans(title, plans)
         note = _unchanged_note(undeclared, unverified)
+        leftovers = [f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared]
+        remarks = [warning("undeclared", sentence)._replace(urgency=Urgency.LAST) for sentence in leftovers]
         if names := join_names(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
             if whole.steps or undeclared or unverified:
                 unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
+                remarks.append(Consequence("passwords-not-compared", Severity.NOTE, unverified[0]))
             else:
                 note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
         if self.declared.skipped:
@@ -211,8 +217,9 @@ class ApplyState(NamedTuple):
                 *(warning for part in parts for warning in part.warnings),
                 *unverified,
                 *whole.warnings,
-                *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
+                *leftovers,
             ),
+            state_files=StateFiles(drift=(), consequences=tuple(remarks)),
             wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
         )
 

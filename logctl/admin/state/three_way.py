@@ -27,7 +27,7 @@ from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
 from logctl.admin.state.compared import Compared
-from logctl.admin.team.field_values import COUNTS, is_same
+from logctl.admin.team.field_values import OPTIONAL, is_same, stored_value
 
 
 class LastApplied(NamedTuple):
@@ -68,6 +68,15 @@ class Comparison:
                         entry = entry._replace(author=Author(record.plan_id, record.by, record.at, record.login))
                     yield entry._replace(declaration=_flow_yaml(compared.entry)) if compared.entry else entry
 
+    def edits(self) -> Iterator[Difference]:
+        """Yield the other differences that the apply removes."""
+        for compared in self._resources:
+            drift = self._drift.get(compared.resource, {})
+            edits = {entry.field: entry for entry in self._differences(compared) if entry.field not in drift}
+            for entry in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
+                if entry.declared is not None or self._deletes:
+                    yield entry
+
     def _author(self, difference: Difference) -> JournalledPlan | None:
         return self._authors.of(difference) if self._authors else None
 
@@ -79,7 +88,7 @@ class Comparison:
     def _differences(self, compared: Compared) -> Iterator[Difference]:
         """Yield the differing fields. Of a resource that is missing, or that no file ever had, only the existence."""
         resource, owner, declared, present, is_complete, item, *_ = compared
-        fields: Iterable[str] = {**declared, **{name: None for name in present if is_complete and name not in COUNTS}}
+        fields: Iterable[str] = {**declared, **{name: None for name in present if is_complete and name not in OPTIONAL}}
         is_missing = EXISTENCE in declared and not present
         if is_missing or (EXISTENCE in present and not declared and not self._entry(compared)):
             fields = [EXISTENCE]
@@ -93,11 +102,10 @@ class Comparison:
         entry, field = self._entry(compared), difference.field
         if entry is None or not _has_field(entry, field):
             return not (entry and entry.owner) and self._is_unrecorded_drift(compared, difference)
-        if is_same(field, difference.present, entry.values.get(field), self._types):
+        present = stored_value(field, difference.present)
+        if is_same(field, present, entry.values.get(field), self._types):
             return False
-        is_unconfirmed = field in entry.unconfirmed and is_same(
-            field, difference.present, entry.unconfirmed[field], self._types
-        )
+        is_unconfirmed = field in entry.unconfirmed and is_same(field, present, entry.unconfirmed[field], self._types)
         if difference.declared is None and not self._deletes:
             return not is_unconfirmed  # the apply leaves the field alone, so the journal need not be read
         record = self._author(difference)
@@ -138,16 +146,17 @@ class Comparison:
     def _values_after(self, compared: Compared, old: Applied, keeps: bool) -> tuple[Values, Values]:
         """Return the applied values after the apply, and those that the apply replaces."""
         drift = self._drift.get(compared.resource, {})
+        wanted = {field: stored_value(field, value) for field, value in compared.declared.items()}
         if keeps and EXISTENCE in drift:
-            return old.values or compared.declared, {}
-        unmanaged = {field: value for field, value in old.values.items() if not (old.is_complete or field in COUNTS)}
-        values, unconfirmed = {**({} if compared.is_complete else unmanaged), **compared.declared}, {}
+            return old.values or wanted, {}
+        unmanaged = {field: value for field, value in old.values.items() if not (old.is_complete or field in OPTIONAL)}
+        values, unconfirmed = {**({} if compared.is_complete else unmanaged), **wanted}, {}
         for _, field, present, declared, *_ in self._differences(compared):
             stays = declared is None and not self._deletes
             if field not in drift and stays:
-                values[field] = present
+                values[field] = stored_value(field, present)
             elif field not in drift:
-                unconfirmed[field] = present
+                unconfirmed[field] = stored_value(field, present)
             elif (keeps or stays) and _has_field(old, field):
                 values[field] = old.values.get(field)
         return {field: value for field, value in values.items() if value is not None}, unconfirmed
@@ -167,4 +176,4 @@ def _flow_yaml(entry: Mapping[str, object]) -> str:
 
 
 def _has_field(entry: Applied, field: str) -> bool:
-    return field in entry.values or (entry.is_complete and field not in COUNTS)
+    return field in entry.values or (entry.is_complete and field not in OPTIONAL)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
@@ -17,10 +19,23 @@ from logctl.client.admin.configs import OF_A_MOVE
 SET: Final = "true"
 """The value of EXISTENCE, and of a user's mechanism."""
 COUNTS: Final = ("partitions", "replication_factor")
+OPTIONAL: Final = (*COUNTS, "state", "compatibility")
+"""The fields that a file manages only while the file names them."""
+PRIVATE: Final = "config."
+"""The prefix of the fields whose values are stored only as digests."""
+
+
+def stored_value(field: str, value: str | None) -> str | None:
+    """Return a value as the last applied values have it."""
+    if value is None or not field.startswith(PRIVATE):
+        return value
+    return hashlib.sha256(json.dumps([field, value]).encode()).hexdigest()[:8]
 
 
 def is_same(field: str, first: str | None, second: str | None, types: Types) -> bool:
     """Compare two values. A setting of unknown type is read as a list, which also fits a single value."""
+    if field.startswith(PRIVATE):
+        return first == second
     if first == second or field in types:
         return same_value(field, types.get(field, ""), first, second)
     return same_value(field, "list", first and first.lower(), second and second.lower())

@@ -46,7 +46,13 @@ def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         return
     doubts: dict[str, str] = {}
     belongings = _belongings(plan, session, {f"User:{name}" for name in (*deleted, *created)}, doubts)
-    named = [name for name in (*deleted, *created) if f"User:{name}" in belongings]
+    if plan.state_files:  # a new user is meant to get what the files declare
+        for principal in belongings.keys() & {f"User:{name}" for name in created}:
+            declared = plan.state_files.declared
+            belongings[principal] = [
+                own for own in belongings[principal] if (own.noun.lower(), own.name) not in declared
+            ]
+    named = [name for name in (*deleted, *created) if belongings.get(f"User:{name}")]
     for name in named[:_USERS_SHOWN]:
         yield _of_user(name, belongings[f"User:{name}"], is_deleted=name in deleted)
     if rest := named[_USERS_SHOWN:]:

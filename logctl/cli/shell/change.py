@@ -10,15 +10,16 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Protocol, runtime_checkable
 
-from logctl.admin.changes.operation import Operation, Unresolved
+from logctl.admin.changes.consequence import Severity
+from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.plan_files import read_plan
-from logctl.admin.changes.preview import note_sentences, preview, service_lines
+from logctl.admin.changes.preview import note_sentences, service_lines, totals_line
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change, plan_or_continue, resume_plan
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
-from logctl.cli.shell.confirm import can_ask, confirm, confirm_plan, warn_of
+from logctl.cli.shell.confirm import can_ask, confirm, confirm_plan, preview_text, warn_of
 from logctl.cli.shell.documents import write_document
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import Format
@@ -123,8 +124,19 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
         raise
     if not run.plan.steps:
         return _nothing_to_do(account, flags)
+    _sum_up(run.plan)
     account.report(flags.form)
     return Exit.DONE
+
+
+def _sum_up(plan: Plan) -> None:
+    """Print what an apply of state files has left out, and its totals."""
+    if files := plan.state_files:
+        for entry in files.consequences:
+            if entry.severity is Severity.NOTE and not entry.label:
+                output.note(entry.sentence)
+        if plan.steps or files.drift:
+            output.note(totals_line(plan))
 
 
 def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
@@ -160,10 +172,11 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
         max_values = OUTPUT_VALUES_MAX if flags.form is Format.JSON else VALUES_MAX
         write_document(run.plan.without_implied_changes().document(), flags.form, max_values)
     else:
-        output.write(preview(run.plan, verbose=flags.verbose).text(output.as_table, output.terminal_width()))
+        output.write(preview_text(run.plan, flags.verbose))
         output.flush()
         check_rules(run.session, run.plan)
-    output.note("nothing was changed: this was a dry run")
+    if flags.command or not run.plan.state_files:  # `state plan` ends with its totals
+        output.note("nothing was changed: this was a dry run")
     if run.plan.refusal:
         return exit_code_for(run.plan.refusal)
     return Exit.CHANGES if flags.exit_code and run.plan.steps else Exit.DONE
@@ -183,5 +196,6 @@ def _nothing_to_do(account: Account, flags: ChangeFlags) -> int:
         output.note(line)
     for sentence in note_sentences(account.plan):
         output.note(sentence)
+    _sum_up(account.plan)
     account.report(flags.form)
     return Exit.DONE

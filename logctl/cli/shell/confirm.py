@@ -6,7 +6,7 @@ import sys
 
 from logctl.admin.changes.guard import GuardVerdict, rule
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.preview import preview, warning_sentences
+from logctl.admin.changes.preview import SHELL_HINT, preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
@@ -25,7 +25,7 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool
     is_asked = decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
     if is_asked or verbose or run.plan.is_taken_over:
         run.estimate()
-        _show(run.plan, verbose)
+        print(preview_text(run.plan, verbose), file=sys.stderr, flush=True)
     else:
         run.estimate(warnings_only=True)
         warn_of(run.plan)
@@ -87,8 +87,10 @@ def warn_of(plan: Plan) -> None:
         warn(sentence)
 
 
-def _show(plan: Plan, verbose: bool) -> None:
-    print(preview(plan, verbose=verbose).text(as_table, terminal_width()), file=sys.stderr, flush=True)
+def preview_text(plan: Plan, verbose: bool) -> str:
+    """Return the preview. A piped plan of state files is complete, because its reviewer cannot ask for more."""
+    hint = None if plan.state_files and terminal_width() is None else SHELL_HINT
+    return preview(plan, verbose=verbose, hint=hint).text(as_table, terminal_width())
 
 
 def agreed(question: str) -> bool:

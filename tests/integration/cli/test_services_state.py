@@ -291,3 +291,27 @@ def test_previews_name_what_a_service_loses_with_its_topic(logctl, service_topic
     logctl("topic", "alter", "held-schemas", "--config", "cleanup.policy=delete", "-y")
     logctl("record", "produce", "held-schemas", stdin="a\n")
     assert f"{holds}if its records are deleted, schemas are lost" in preview("trim", "--to-latest")
+
+
+def test_the_drift_of_connectors_and_subjects_is_kept_until_it_is_reverted(logctl, worker, registry, name):
+    config = {"connector.class": "Sink", "url": "db.internal", "tasks.max": "1", "password": "hunter2"}
+    subject = {"subject": name, "format": "avro", "schema": '"int"', "compatibility": "FULL"}
+    document = {"owner": name, "scope": {"connectors": ["*"]}, "schemas": [subject]}
+    document["connectors"] = [{"name": name, "config": config}]
+    flags = "--connect", worker.url, "--registry", registry.url, "--delete", "--on-drift"
+    saved = json.loads(state(logctl, "plan", document, *flags, "keep", "-o", "json").out)
+    assert not any(text in json.dumps(saved["aims"]["state_files"]) for text in ("db.internal", "password"))
+    assert state(logctl, "apply", document, *flags, "keep", "-y").code == 0
+    worker.configs[name] |= {"url": "standby", "batch.size": "5"}
+    worker.configs["extra"] = {"name": "extra", "connector.class": "Sink"}
+    assert logctl("schema", "compatibility", "NONE", name, "--registry", registry.url, "-y").code == 0
+    config["tasks.max"] = "2"
+    assert state(logctl, "apply", document, *flags, "refuse", "-y").code == 5
+    for changes in ("1 change", "0 changes"):
+        kept = state(logctl, "apply", document, *flags, "keep", "-y")
+        assert kept.err.splitlines()[-1] == f"0 additions, {changes}, 0 deletions, 4 drifts kept"
+        assert worker.configs[name] == {**config, "name": name, "url": "standby", "batch.size": "5"}
+    assert ("extra" in worker.configs, registry.get(f"/config/{name}")["compatibilityLevel"]) == (True, "NONE")
+    assert state(logctl, "apply", document, *flags, "revert", "-y").code == 0
+    assert worker.configs == {name: {**config, "name": name}}
+    assert registry.get(f"/config/{name}")["compatibilityLevel"] == "FULL"

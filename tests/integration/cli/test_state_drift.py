@@ -196,7 +196,7 @@ def test_an_edited_export_is_no_drift(bob, job):
     hotfix(bob, "by-hand", "20d")
     exported = job("state", "export", "--kind", "topics", "--topic", "by-hand").out
     edited = exported.replace("1728000000", "86400000").encode()
-    assert "drift" not in job("state", "apply", "-", "-y", stdin=edited).err
+    assert "0 drifts" in job("state", "apply", "-", "-y", stdin=edited).err
     assert "86400000" in job("state", "export", "--kind", "topics", "--topic", "by-hand").out
 
 
@@ -272,3 +272,26 @@ def test_keep_loses_no_drift_and_applies_every_other_edit(address, tmp_path, com
     story = DriftStory(address, tmp_path, commands, seed)
     story.play(40)
     story.apply_with_forged_values()
+
+
+def test_a_piped_plan_is_complete_and_sets_edits_apart(bob, job):
+    state(job, "piped", "3d")
+    hotfix(bob, "piped", "1d")
+    quotas = [{"user": f"piped-{number}", "limits": {"producer_byte_rate": 2**20}} for number in range(30)]
+    lines = state(job, "piped", "3d", "plan", quotas=quotas).out.splitlines()
+    assert sum(line.startswith("set producer_byte_rate to") for line in lines) == 30
+    assert "quota user=piped-0" in next(line for line in lines if "Edits of the files" in line)
+    assert lines[-1] == "30 additions, 1 change, 0 deletions, 1 drift reverted"
+
+
+def test_only_decisions_are_warnings_and_the_worst_is_first(bob, job, monkeypatch):
+    monkeypatch.setenv("PASSWORD", "secret")
+    users = [{"name": name, "password": "env:PASSWORD"} for name in ("w.first", "w.second")]
+    acls = [{"preset": "producer", "principal": "User:w.second", "topic": "w.own"}]
+    sections = {"acls": acls, "scope": {"topics": ["w.*"], "quotas": ["user=w.*"]}}
+    state(job, "w.own", "3d", users=users[:1], **sections)
+    applied = state(job, "w.own", "3d", users=users, **sections).err
+    assert ("warning" in applied, "w.first were not compared" in applied) == (False, True)
+    bob("topic", "create", "w.stray")
+    warnings = re.findall("warning: (.*)", state(job, "w.own", "1d", **sections).err)
+    assert ["deletes records" in text for text in warnings] == [True, False]

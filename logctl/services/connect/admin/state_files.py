@@ -8,23 +8,29 @@ connectors:
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.documents import Value
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.applied import Values
+from logctl.admin.journal.privacy import is_secret_setting
 from logctl.admin.listings.wording import join_names
+from logctl.admin.state.compared import Compared, compared_item
 from logctl.admin.state.export import Exported, misnamed
-from logctl.admin.state.files import Declared, OwnerScope
+from logctl.admin.state.files import Declared, Item, OwnerScope
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import undeclared_names
 from logctl.admin.state.plan import ServiceOperations
+from logctl.admin.team.field_values import PRIVATE
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin.definitions import ConnectorDefinition, definition_from
 from logctl.services.connect.admin.operations import ApplyConnectors, DeleteConnectors
 from logctl.services.connect.admin.requests import validated
 from logctl.services.connect.admin.rest import ConnectApi
-from logctl.services.connect.admin.secret_settings import with_secrets
+from logctl.services.connect.admin.secret_settings import names_source, with_secrets
 from logctl.services.connect.admin.status import (
+    Connector,
     connector_names,
     read_connectors,
     unknown_connector,
@@ -54,6 +60,10 @@ def add_operations(
     api = ConnectApi(session)
     wanted = [item.wanted.definition for item in declared.items if isinstance(item.wanted, DeclaredConnector)]
     present = read_connectors(api, [definition.name for definition in wanted])
+    operations.compared.extend(
+        _compared(item, definition, present.get(definition.name))
+        for item, definition in zip(declared.of("connectors"), wanted, strict=True)
+    )
     definitions = []
     for definition in wanted:
         connector = present.get(definition.name)
@@ -72,6 +82,25 @@ def add_operations(
     extra = undeclared_names(operations.report, declared, "connectors", "connector", existing)
     if delete and extra:
         operations.taken.append(DeleteConnectors(extra))
+
+
+def _compared(item: Item, definition: ConnectorDefinition, connector: Connector | None) -> Compared:
+    """Return the connector's state and settings, without its secrets."""
+    masked = connector.masked if connector else {}
+    secrets = {key for key, value in masked.items() if HIDDEN in value}
+    secrets |= {key for key, value in definition.config.items() if names_source(value) or is_secret_setting(key, value)}
+
+    def values(config: Mapping[str, str], state: str | None) -> Values:
+        public = {PRIVATE + key: value for key, value in config.items() if key not in secrets and key != "name"}
+        return {**public, "state": state}
+
+    def keeping(kept: Values) -> DeclaredConnector:
+        settings = {field.removeprefix(PRIVATE): value for field, value in kept.items() if field != "state"}
+        config = without_nulls({**definition.config, **settings})
+        return DeclaredConnector(definition._replace(config=config, state=kept.get("state", definition.state)))
+
+    present = values(masked, connector.target_state) if connector else None
+    return compared_item(item, values(definition.config, definition.state), present, keeping)
 
 
 def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -> dict[str, Any]:

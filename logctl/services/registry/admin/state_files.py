@@ -11,7 +11,7 @@ schemas:
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, Final, NamedTuple
 
@@ -20,8 +20,9 @@ from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
+from logctl.admin.state.compared import Compared, compared_item
 from logctl.admin.state.export import Exported, misnamed
-from logctl.admin.state.files import Declared, OwnerScope
+from logctl.admin.state.files import Declared, Item, OwnerScope
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import undeclared_names
 from logctl.admin.state.plan import ServiceOperations
@@ -143,12 +144,30 @@ def add_operations(
         if subject.name in referenced:
             next_versions |= _next_version(session, register)
         session.deadline.renew()
-    existing = registry.subjects() if declared.scoped("schemas") else ()
+    existing = registry.subjects() if declared.scoped("schemas") or subjects else ()
+    for item in declared.items:
+        if isinstance(item.wanted, DeclaredRegistry | DeclaredSubject):
+            operations.compared.append(_compared(registry, item, item.wanted, existing))
+            session.deadline.renew()
     extra = undeclared_names(operations.report, declared, "schemas", "subject", existing)
     if delete and extra:
         refusal = "subject {} is in no state file, but cannot be deleted: a schema in the state files refers to it"
         operations.report.refused.extend(refusal.format(name) for name in extra if name in referenced)
         operations.taken.append(_Destructive(DeleteSchemas(extra)))
+
+
+def _compared(
+    registry: SchemaRegistryClient, item: Item, wanted: DeclaredRegistry | DeclaredSubject, existing: Collection[str]
+) -> Compared:
+    """Return the existence and the level. A newer version is no drift, because an apply deletes no version."""
+    name, has_schema = (wanted.name, bool(wanted.source)) if isinstance(wanted, DeclaredSubject) else (None, False)
+    is_missing = has_schema and name not in existing
+    present = None if is_missing else {"compatibility": wanted.compatibility and registry.level(name)}
+
+    def keeping(kept: Mapping[str, Any]) -> object:
+        return wanted._replace(compatibility=kept["compatibility"])
+
+    return compared_item(item, {"compatibility": wanted.compatibility}, present, keeping)
 
 
 def _targets(subject: DeclaredSubject) -> set[str]:
