@@ -281,15 +281,15 @@ def preset_consumer(
 ) -> Operation:
     """Grant a consumer's ACLs: read and describe on topics, and read on the group.
 
+    Without --group, the consumer needs another ACL to join its group.
     Replaces kafka-acls --consumer.
     """
     from logctl.admin.acls.arguments import preset_of, principals_of, resources_of
     from logctl.admin.acls.rules import consumer_rules, pattern_meant
 
     principals = principals_of(principal, deny_principal, host, deny_host)
-    for what, names in (("topic", topic), ("group", group)):
-        if not names:
-            raise UsageError(f"no {what} was named", f"add --{what} {what.upper()}")
+    if not topic:
+        raise UsageError("no topic was named", "add --topic TOPIC")
     spelt = pattern_meant([] if remove else resources_of(topic, group), pattern)
     return preset_of(consumer_rules(principals, topic, group, spelt), remove)
 

@@ -220,7 +220,7 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         (("revoke", "--principal", "User:a", "--deny-principal", "User:b"), "revoked in one command"),
         (("list", "--pattern", "glob"), "'glob' is not a valid ACL pattern type"),
         (("list", "--permission", "maybe"), "'maybe' is not a valid ACL permission"),
-        (("preset", "consumer", "--principal", "User:a", "--topic", "t"), "no group was named"),
+        (("preset", "consumer", "--principal", "User:a", "--group", "g"), "no topic was named"),
         (("import", "/nowhere.yaml"), "/nowhere.yaml cannot be read"),
     ],
 )

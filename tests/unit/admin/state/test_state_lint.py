@@ -38,7 +38,7 @@ topics:
 acls:
   - {principal: alice, operation: read, resource_type: topic, resource_name: a}  # error
   - {principal: 'user:a', operation: [read, write], resource_type: topic, resource_name: a}  # warning
-  - {preset: consumer, principal: 'User:a', topic: a}  # error
+  - {preset: consumer, principal: 'User:a', group: a}  # error
   - {preset: producer, principal: 'User:a', topic: a, host: []}  # error
   - {preset: producer, principal: 'User:a', topic: a, host: }  # error
   - {preset: producer, principal: 'User:a', topic: a, remove: true}  # error
