@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from logctl.admin.acls.rules import OPERATIONS
 from logctl.admin.quotas.quotas import LIMITS
-from logctl.admin.state.acl_presets import PRESETS, preset_fields
+from logctl.admin.state.acl_presets import preset_fields, presets
 from logctl.admin.state.files import KINDS, SECTIONS, RulePattern
 from logctl.client.admin.users import MECHANISMS
 from logctl.engine.controller.topic_configs import CATALOGUE
@@ -76,6 +76,7 @@ def _topic() -> Schema:
     settings = {name: _text(setting.documentation) for name, setting in CATALOGUE.items()}
     fields = {
         "name": _SCALAR,
+        "description": _text("The topic's purpose, which `logctl topic describe` shows."),
         "partitions": _count("The number of partitions, which can only grow. Default: the cluster's."),
         "replication_factor": _count("The number of replicas of each partition. Default: the cluster's."),
         "configs": {**_mapping(settings), "additionalProperties": _SCALAR},
@@ -94,7 +95,7 @@ def _acl() -> Schema:
         "permission": _word(("allow", "deny")),
         "name": _text("Is written by `logctl acl list`, and has no effect."),
     }
-    return {"anyOf": [_mapping(fields, "principal", "resource_type", "operation"), *map(_preset, PRESETS)]}
+    return {"anyOf": [_mapping(fields, "principal", "resource_type", "operation"), *map(_preset, presets())]}
 
 
 def _preset(preset: str) -> Schema:

@@ -23,13 +23,15 @@ Services declare further sections (`StateSection`). See also `parameters.py` and
 
 A kind that `scope` leaves out is open: anything of it may be declared, and nothing undeclared is looked at. Whatever is
 declared must be in its owner's scope and in no other, and is declared once in all files that are read together:
-two owners of one thing would undo each other's changes again and again. All these errors are found before connecting.
+two owners of one thing would undo each other's changes again and again. Only an ACL may have several owners,
+and then be in each of their scopes. All these errors are found before connecting.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
+from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -38,17 +40,17 @@ from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import declaration, plugins
 from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
-from logctl.admin.state.acl_presets import preset_rules
+from logctl.admin.state.acl_presets import preset_rules, refuse_large_expansion
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, file_matches, tool_of, unread_users
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.scope_patterns import scope_findings
+from logctl.admin.state.scope_patterns import ScopeIndex, scope_findings
 from logctl.admin.state.strimzi_users import KafkaUser
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.users import users
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError
-from logctl.common.patterns import matches
+from logctl.common.patterns import PatternFinding, matches
 from logctl.security.acl import CLUSTER_NAME
 
 SECTIONS: Final = {section.name: section for plugin in plugins() for section in plugin.state_sections}
@@ -144,8 +146,13 @@ class Owner(NamedTuple):
     name: str
     scopes: tuple[OwnerScope, ...]
 
-    def covers(self, kind: str, thing: Rule | str) -> bool:
-        return any(scope.covers(kind, thing) for scope in self.scopes)
+    def patterns(self, kind: str) -> list[Any]:
+        return [pattern for scope in self.scopes for pattern in scope.of(kind) or ()]
+
+    def findings(self, kind: str, resources: Sequence[Rule | str]) -> list[PatternFinding]:
+        """Return the findings about the owner's patterns of a kind. Raises UsageError for a regular expression."""
+        place = f"owner {self.name}'s `scope.{kind}` pattern"
+        return list(scope_findings(self.patterns(kind), noun_of(kind), resources, place))
 
     def limits(self, kind: str) -> bool:
         """Whether the owner's scope covers this kind."""
@@ -168,6 +175,10 @@ class Declared(NamedTuple):
     kafka_users: Mapping[tuple[str, str], KafkaUser] = {}
     skipped: str = ""
     """A clause that says which parts of the input are not applied."""
+    repeated_acls: tuple[Item, ...] = ()
+    """Further owners' declarations of the ACLs in `items`."""
+    indexes: Mapping[str, ScopeIndex] = {}
+    """The owners' scopes, by kind."""
 
     @property
     def topics(self) -> list[DeclaredTopic]:
@@ -182,21 +193,17 @@ class Declared(NamedTuple):
 
     def scope_warnings(self, kind: str, existing: Iterable[Rule | str]) -> list[str]:
         """Return the warnings about a kind's misspelt scope patterns. Raises UsageError for a regular expression."""
-        resources = [*existing, *(thing_of(item.wanted) for item in self.of(kind))]
-        warnings = []
-        for owner in self.owners:
-            patterns = [pattern for scope in owner.scopes for pattern in scope.of(kind) or ()]
-            place = f"owner {owner.name}'s `scope.{kind}` pattern"
-            warnings += [
-                finding.sentence
-                for finding in scope_findings(patterns, noun_of(kind), resources, place)
-                if finding.hint
-            ]
-        return warnings
+        samples = self.scope_samples(kind, existing)
+        findings = (finding for owner in self.owners for finding in owner.findings(kind, samples[owner.name]))
+        return [finding.sentence for finding in findings if finding.hint]
+
+    def scope_samples(self, kind: str, existing: Iterable[Rule | str] = ()) -> dict[str, list[Rule | str]]:
+        """Return by owner the existing and declared resources that decide the findings about the owner's patterns."""
+        return self.indexes[kind].samples([*existing, *(thing_of(item.wanted) for item in self.of(kind))])
 
     def claimants(self, kind: str, thing: Rule | str) -> list[str]:
         """The owners whose scope covers it."""
-        return [owner.name for owner in self.owners if owner.covers(kind, thing)]
+        return self.indexes[kind].owners_of(thing) if kind in self.indexes else []
 
 
 def thing_of(wanted: object) -> Rule | str:
@@ -311,6 +318,8 @@ def declared_in(
     strimzi_users: bool = False,
 ) -> Declared:
     """What the documents declare together. Raises UsageError."""
+    documents = list(documents)
+    refuse_large_expansion(documents)
     items: list[Item] = []
     scopes: dict[str, list[OwnerScope]] = {}
     sections: set[tuple[str, str]] = set()
@@ -338,8 +347,10 @@ def declared_in(
         sections.update((owner, kind) for kind in KINDS if kind in fields)
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
     declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
+    indexes = {kind: ScopeIndex({owner.name: owner.patterns(kind) for owner in owners}) for kind in KINDS}
+    declared = declared._replace(indexes=indexes)
     _refuse_conflicts(declared, attempt)
-    return declared._replace(kafka_users=foreign.users, skipped=foreign.remark)
+    return _with_each_acl_once(declared)._replace(kafka_users=foreign.users, skipped=foreign.remark)
 
 
 def _foreign_item(wanted: DeclaredTopic | Rule | Quota, tool: str, position: Value) -> Item:
@@ -367,43 +378,63 @@ def _without_overlaps(items: Sequence[Item]) -> Iterator[Item]:
     return (item for item in items if item.kind != "acls" or of_presets.get((item.owner, item.wanted), item) is item)
 
 
+def _with_each_acl_once(declared: Declared) -> Declared:
+    first = {item.wanted: item for item in reversed(declared.of("acls"))}
+    return declared._replace(
+        items=tuple(item for item in declared.items if item.kind != "acls" or first[item.wanted] is item),
+        repeated_acls=tuple(item for item in declared.of("acls") if first[item.wanted] is not item),
+    )
+
+
 def _is_preset(entry: Value) -> bool:
     return entry.has_field("preset")
 
 
 def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
-    first: dict[tuple[str, str], Item] = {}
-    owners = {owner.name: owner for owner in declared.owners}
+    declarations: dict[tuple[str, Rule | str], list[Item]] = {}
     for item in declared.items:
-        if isinstance(item.wanted, DeclaredTopic) and item.wanted.is_skipped:
-            continue
-        with attempt():
-            _refuse_conflict(declared, item, first.setdefault((item.kind, str(item.wanted)), item), owners[item.owner])
+        if not (isinstance(item.wanted, DeclaredTopic) and item.wanted.is_skipped):
+            declarations.setdefault((item.kind, thing_of(item.wanted)), []).append(item)
+    limited = {(owner.name, kind): owner for owner in declared.owners for kind in KINDS if owner.limits(kind)}
+    samples = cache(declared.scope_samples)
+    for (kind, thing), items in declarations.items():
+        first = {item.owner: item for item in (reversed(items) if kind == "acls" else items[:1])}
+        claimants = dict.fromkeys(declared.claimants(kind, thing))
+        other = next((name for name in claimants if name not in first), None)
+        for item in items:
+            with attempt():
+                if (before := first.get(item.owner, items[0])) is not item:
+                    raise _declared_twice(item, before)
+                if (owner := limited.get((item.owner, kind))) and owner.name not in claimants:
+                    owner.findings(kind, samples(kind)[owner.name])  # a regular expression would be the cause
+                    raise _outside_own_scope(item)
+                if other is not None:
+                    raise _in_other_scope(item, other)
 
 
-def _refuse_conflict(declared: Declared, item: Item, before: Item, owner: Owner) -> None:
-    if before is not item:
-        twice = f"declared twice; first in {before.where}"
-        if before.owner != item.owner:
-            twice = f"declared in the state files of two owners: {before.owner} ({before.where}) and {item.owner}"
-        raise UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
-    thing = thing_of(item.wanted)
-    if owner.limits(item.kind) and not owner.covers(item.kind, thing):
-        declared.scope_warnings(item.kind, ())  # a regular expression would be the cause
-        raise UsageError(
-            f"{item.where}: {item} is declared under `owner: {item.owner}`, "
-            f"but matches no pattern in that owner's `scope.{item.kind}`",
-            f"add {item} to `scope.{item.kind}` in the state file that contains `owner: {item.owner}`, "
-            "or move its declaration to a state file with another `owner`",
-        )
-    for other in declared.claimants(item.kind, thing) if len(declared.owners) > 1 else ():
-        if other != item.owner:
-            raise UsageError(
-                f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
-                f"but matches `scope.{item.kind}` of `owner: {other}`",
-                f"in the state file that contains `owner: {other}`, narrow `scope.{item.kind}` to exclude {item}, "
-                f"or move the declaration of {item} to that file",
-            )
+def _declared_twice(item: Item, before: Item) -> UsageError:
+    twice = f"declared twice; first in {before.where}"
+    if before.owner != item.owner:
+        twice = f"declared in the state files of two owners: {before.owner} ({before.where}) and {item.owner}"
+    return UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
+
+
+def _outside_own_scope(item: Item) -> UsageError:
+    return UsageError(
+        f"{item.where}: {item} is declared under `owner: {item.owner}`, "
+        f"but matches no pattern in that owner's `scope.{item.kind}`",
+        f"add {item} to `scope.{item.kind}` in the state file that contains `owner: {item.owner}`, "
+        "or move its declaration to a state file with another `owner`",
+    )
+
+
+def _in_other_scope(item: Item, other: str) -> UsageError:
+    return UsageError(
+        f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
+        f"but matches `scope.{item.kind}` of `owner: {other}`",
+        f"in the state file that contains `owner: {other}`, narrow `scope.{item.kind}` to exclude {item}, "
+        f"or move the declaration of {item} to that file",
+    )
 
 
 def _scope(value: Value) -> OwnerScope:
@@ -545,5 +576,7 @@ def _entries(path: str, kind: str) -> Iterator[Value]:
     documents = read_documents(path)
     if not documents:
         raise UsageError(f"{path}: the file is empty", f"add the YAML key `{kind}:` with a list of {kind} to {path}")
+    if kind == "acls":
+        refuse_large_expansion(documents)
     for document in documents:
         yield from document.fields((*_FIELDS, *_OF_A_LISTING), required=(kind,))[kind].each()

@@ -15,11 +15,13 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.unmatchable import quota_mismatches
 from logctl.admin.rules.conditions import TopicCondition, TopicValues
 from logctl.admin.rules.rules_file import SiteRules, read_rules
+from logctl.admin.state.acl_presets import TooManyAcls
 from logctl.admin.state.declared_topic import DeclaredTopic
-from logctl.admin.state.files import KINDS, Declared, DeclaredQuota, Item, load_state, noun_of, thing_of
+from logctl.admin.state.files import KINDS, Declared, DeclaredQuota, Item, load_state, noun_of
 from logctl.admin.state.lint_listing import LintFinding, LintKind
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.client.admin.configs import OF_A_MOVE
+from logctl.common.collector import collector_paused
 from logctl.common.errors import UsageError
 from logctl.local.topic_settings import check_topic_setting
 
@@ -36,7 +38,11 @@ def lint_state(
             rules = read_rules(rules_path, checks_types=True)
     of_rules = len(lint.findings)
     try:
-        lint.check(load_state(paths, parameters=parameters, attempt=lint.attempt, strimzi_users=strimzi_users), rules)
+        with collector_paused():
+            declared = load_state(paths, parameters=parameters, attempt=lint.attempt, strimzi_users=strimzi_users)
+            lint.check(declared, rules)
+    except TooManyAcls as error:
+        lint.add("error", error.message, error.hint)
     except UsageError as error:
         if len(lint.findings) == of_rules:  # otherwise the error only says that no file was left
             lint.add("error", error.message, error.hint)
@@ -62,11 +68,12 @@ class _Lint:
     def check(self, declared: Declared, rules: SiteRules) -> None:
         for warning in declared.warnings:
             self.add("warning", warning)
-        names = {kind: [thing_of(item.wanted) for item in declared.of(kind)] for kind in KINDS}
-        for scope in (scope for owner in declared.owners for scope in owner.scopes):
+        samples = {kind: declared.scope_samples(kind) for kind in KINDS}
+        for name, scope in ((owner.name, scope) for owner in declared.owners for scope in owner.scopes):
             for kind, patterns in scope.patterns.items():
                 with self.attempt():  # for regular expressions; only a cluster shows what a pattern matches
-                    list(scope_findings(patterns, noun_of(kind), names[kind], f"{scope.where}: the scope's pattern"))
+                    place = f"{scope.where}: the scope's pattern"
+                    list(scope_findings(patterns, noun_of(kind), samples[kind][name], place))
         topics: list[tuple[str, TopicValues]] = []
         for item in declared.items:
             if isinstance(item.wanted, DeclaredTopic) and not item.wanted.is_skipped:
