@@ -40,6 +40,8 @@ class Applied(NamedTuple):
     source: str = ""
     """A digest of the command's path and parameters, because an owner's files may be applied separately."""
     at: str = ""
+    other_owners: Mapping[str, str] = {}
+    """The further owners that declare an ACL, each with its `source`."""
 
 
 _VALUES: Final = mapping_of(text, nullable(text))
@@ -49,6 +51,7 @@ _SHAPE: Final = object_of(
     unconfirmed=_VALUES,
     declared=list_of(text),
     owner=text,
+    other_owners=mapping_of(text, prose),
     **dict.fromkeys(("file", "description", "source", "at"), prose),
 )
 

@@ -3,17 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.drift import OnDrift
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.journal.applied import Applied
+from logctl.admin.journal.shapes import prose
+from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.restoring.denials import temporary_rules
+from logctl.admin.state.acl_owners import entry_name, recorded_owners
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_undeclared
+from logctl.admin.team.rights import is_team_acl
 from logctl.admin.users import users
 from logctl.client.admin.users import User
+
+if TYPE_CHECKING:
+    from logctl.admin.state.plan import ApplyState
 
 # -- ACLs --------------------------------------------------------------------------------------------------------------
 
@@ -22,22 +32,62 @@ def declared_rules(declared: Declared) -> list[Rule]:
     return [item.wanted for item in declared.items if isinstance(item.wanted, Rule)]
 
 
-def plan_acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
-    part = empty_kind_plan()
+def plan_acls(state: ApplyState, snapshot: Snapshot) -> KindPlan:
+    part, declared, present = empty_kind_plan(), state.declared, acls.rules_seen(snapshot)
     wanted = dict.fromkeys(declared_rules(declared))
     if wanted:
         # Files declare allow and deny ACLs together, so an existing ACL that is overruled is no missed aim.
         part.given.append(acls.Grant(tuple(wanted)).plan(snapshot)._replace(aims={}))
-    part.warnings.extend(declared.scope_warnings("acls", acls.rules_seen(snapshot)))
-    kept = {*wanted, *temporary_rules(acls.rules_seen(snapshot))}
-    extra = [
-        rule
-        for rule in acls.rules_seen(snapshot)
-        if rule not in kept and is_undeclared(declared, part, "acls", rule, f"ACL {rule}")
-    ]
-    if extra:
+    part.warnings.extend(declared.scope_warnings("acls", present))
+    kept = {*wanted, *temporary_rules(present)}
+    in_scope = [rule for rule in present if rule not in kept and declared.claimants("acls", rule)]
+    removable = _without_other_owners_acls(state, _without_team_acls(state, in_scope, part), part)
+    kept |= {*in_scope} - {*removable}
+    others = (rule for rule in present if rule not in kept)
+    if extra := [rule for rule in others if is_undeclared(declared, part, "acls", rule, f"ACL {rule}")]:
         part.taken.append(acls.revoking(extra))
     return part
+
+
+def _applied(state: ApplyState, rule: Rule) -> Applied | None:
+    return state.last_applied.entries.get(entry_name(rule)) if state.last_applied else None
+
+
+def _without_team_acls(state: ApplyState, rules: list[Rule], part: KindPlan) -> list[Rule]:
+    """Leave out the ACLs of the shared journal and rules, unless a scope has the resource's exact name: the team's
+    rules do not bind a user who cannot read them. Warn of such ACLs that were removed from the files."""
+    owners = {owner.name for owner in state.declared.owners}
+    of_team = [*filter(is_team_acl, rules)]
+    names = {rule.resource_name for rule in of_team}
+    patterns = (pattern for owner in state.declared.owners for pattern in owner.patterns("acls"))
+    exact = [pattern for pattern in patterns if pattern.resource_name in names]
+    spared = {rule for rule in of_team if not any(pattern.covers(rule) for pattern in exact)}
+    removed = {rule.principal for rule in spared if (entry := _applied(state, rule)) and entry.owner in owners}
+    if removed and state.delete:
+        part.unverified.append(
+            f"--delete keeps the ACLs of {join_names(sorted(removed))} for the shared journal, which the files "
+            "no longer declare; revoke them with `logctl acl preset team --remove` or `logctl acl revoke`"
+        )
+    return [rule for rule in rules if rule not in spared]
+
+
+def _without_other_owners_acls(state: ApplyState, rules: list[Rule], part: KindPlan) -> list[Rule]:
+    """Leave out the ACLs that the last apply of another owner declared. That record can be outdated or forged, so
+    --delete names the ACLs, and --on-drift revert revokes them."""
+    applying, reverts = {owner.name for owner in state.declared.owners}, state.on_drift == OnDrift.REVERT
+    by_owners: dict[tuple[str, ...], list[Rule]] = {}
+    for rule in rules:
+        others = (owner for owner in recorded_owners(_applied(state, rule)) if owner not in applying)
+        by_owners.setdefault(tuple(sorted(map(prose, others))), []).append(rule)
+    own = by_owners.pop((), [])
+    for owners, theirs in by_owners.items() if state.delete else ():
+        subject = f"{counted(len(theirs), 'ACL')} that the last apply of owner {join_names(owners)} declared"
+        if reverts:
+            part.warnings.append(f"--delete revokes {subject}: {join_names(theirs)}")
+        else:
+            advice = "narrow `scope.acls`, or revoke with `logctl acl revoke` or --on-drift revert"
+            part.unverified.append(f"--delete keeps {subject}: {join_names(theirs)}; {advice}")
+    return rules if reverts else own
 
 
 # -- quotas ------------------------------------------------------------------------------------------------------------

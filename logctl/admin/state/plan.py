@@ -31,6 +31,7 @@ from logctl.admin.journal.applied import applied_name
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
+from logctl.admin.state.acl_owners import with_acl_owners
 from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, resource_of, undeclared_resources
 from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
@@ -132,6 +133,8 @@ class ApplyState(NamedTuple):
         ]
         deleted = {compared.resource for compared in resources if not compared.item} - state.declared.kept
         forgotten = sorted(self.last_applied.entries.keys() & map(applied_name, deleted))
+        deletable = acls.rules_seen(snapshot) if self.delete else ()
+        entries = [*with_acl_owners(entries, self.declared, self.last_applied, deletable, forgotten)]
         files = plan.state_files or StateFiles()
         files = files._replace(
             applied=[entry._asdict() for entry in entries],
@@ -169,7 +172,7 @@ class ApplyState(NamedTuple):
             plan_users(declared, snapshot, self.set_passwords),
             plan_topics(self, snapshot),
             empty_kind_plan()._replace(given=[self.cleanup]),
-            plan_acls(declared, snapshot),
+            plan_acls(self, snapshot),
             plan_quotas(declared, snapshot),
             *of_services,
         ]

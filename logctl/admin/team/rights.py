@@ -29,6 +29,15 @@ def team_acls(who: PrincipalsAndHosts, *, read_only: bool) -> list[Rule]:
     return acls if read_only else acls + rules_for(who, [("group", PLAYBOOK_LOCK_GROUP)], ("read",))
 
 
+def is_team_acl(rule: Rule) -> bool:
+    """Return whether the ACL is on the team's own topics or groups. A prefix such as '_' also covers other topics."""
+    name = rule.resource_name
+    if rule.resource_type == "group":
+        return name in (LEASE_PREFIX, PLAYBOOK_LOCK_GROUP)
+    is_own_prefix = rule.pattern_type == "prefixed" and name in ("_logctl", "_logctl_")
+    return rule.resource_type == "topic" and (name in TEAM_TOPICS or is_own_prefix)
+
+
 def missing_topic_rights(cluster: Cluster, needed: Mapping[str, Sequence[str]], deadline: Deadline) -> list[str]:
     """Return the needed operations that the cluster reports as not allowed, as in 'read on topic orders'."""
     granted = topic_operations(cluster, needed, deadline)
