@@ -89,6 +89,7 @@ nav:
           - reference/lag.md
           - reference/reassignment.md
           - reference/compaction.md
+          - reference/state-acls.md
           - reference/playbooks.md
           - reference/apache-scripts.md
       - Nodes:

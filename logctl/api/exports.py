@@ -60,6 +60,7 @@ class StateExport(Commands):
         user: Names = OMITTED,
         subject: Names = OMITTED,
         connector: Names = OMITTED,
+        fold_acls: bool = False,
     ) -> dict[str, Any]:
         """Return the resources that match the patterns as the content of a state file, without secrets."""
         from logctl.admin.state.export import export_scope, export_state
@@ -75,6 +76,7 @@ class StateExport(Commands):
             }
             scope, everything = export_scope(selection("kind", kind), patterns)
             exported = export_state(session, owner, scope, as_far_as_offered=everything)
+            exported = exported.with_folded_acls() if fold_acls else exported
             for sentence in exported.left_out:
                 session.front_end.warn(sentence)
             if exported.failures:

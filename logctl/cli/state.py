@@ -81,6 +81,10 @@ def export_command(
     ] = None,
     subject: Subjects = None,
     connector: Connectors = None,
+    fold_acls: Annotated[
+        bool,
+        typer.Option("--fold-acls", help="Write the same ACLs in fewer lines, as presets and lists of operations."),
+    ] = False,
     form: DocumentForm = Format.YAML,
 ) -> None:
     """Export the cluster's resources as a state file, in a fixed order, without internal topics.
@@ -99,7 +103,8 @@ def export_command(
 
     patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
     scope, everything = export_scope(kind, patterns | {"schemas": subject, "connectors": connector})
-    _print_export(export_state(session, owner, scope, as_far_as_offered=everything), form)
+    exported = export_state(session, owner, scope, as_far_as_offered=everything)
+    _print_export(exported.with_folded_acls() if fold_acls else exported, form)
 
 
 def _print_export(exported: Exported, form: Format) -> None:

@@ -19,6 +19,7 @@ from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.state.acl_folding import folded_acls
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
@@ -46,6 +47,11 @@ class Exported(NamedTuple):
     failures: dict[str, LogctlError]
     denial: AccessDenied | None = None
     """The failure of a kind that the user may not read at all."""
+
+    def with_folded_acls(self) -> Exported:
+        """Return the export with its ACLs as presets and lists of operations."""
+        entries = folded_acls(Rule(**fields) for fields in self.document.get("acls", ()))
+        return self._replace(document=self.document | {"acls": entries}) if entries else self
 
 
 def export_scope(kinds: Sequence[str] | None, patterns: Mapping[str, Sequence[str] | None]) -> tuple[OwnerScope, bool]:
