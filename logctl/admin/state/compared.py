@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -26,6 +26,7 @@ from logctl.admin.team.field_values import (
 )
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.users import users
+from logctl.security.secrets import HIDDEN
 
 _EXISTS: Final = {EXISTENCE: SET}
 
@@ -44,6 +45,14 @@ class Compared(NamedTuple):
     """Returns the declaration with these present values in place of its own."""
     entry: Mapping[str, Any] = {}
     """The entry of a state file that would declare an undeclared resource."""
+    masked: Collection[str] = ()
+    """The fields whose values must not be shown."""
+
+    def shown(self, difference: Difference) -> Difference:
+        """Return the difference as a plan may show it."""
+        if difference.field not in self.masked:
+            return difference
+        return difference._replace(present=difference.present and HIDDEN, declared=difference.declared and HIDDEN)
 
 
 def compared_resources(declared: Declared, snapshot: Snapshot, temporary: TemporarySettings) -> Iterator[Compared]:

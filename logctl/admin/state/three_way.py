@@ -66,7 +66,11 @@ class Comparison:
                     record = self._author(entry)
                     if record and not record.is_of_state_files:
                         entry = entry._replace(author=Author(record.plan_id, record.by, record.at, record.login))
-                    yield entry._replace(declaration=_flow_yaml(compared.entry)) if compared.entry else entry
+                    yield (
+                        entry._replace(declaration=_flow_yaml(compared.entry))
+                        if compared.entry
+                        else compared.shown(entry)
+                    )
 
     def edits(self) -> Iterator[Difference]:
         """Yield the other differences that the apply removes."""
@@ -75,7 +79,7 @@ class Comparison:
             edits = {entry.field: entry for entry in self._differences(compared) if entry.field not in drift}
             for entry in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
                 if entry.declared is not None or self._deletes:
-                    yield entry
+                    yield compared.shown(entry)
 
     def _author(self, difference: Difference) -> JournalledPlan | None:
         return self._authors.of(difference) if self._authors else None

@@ -297,10 +297,10 @@ def test_the_drift_of_connectors_and_subjects_is_kept_until_it_is_reverted(logct
     config = {"connector.class": "Sink", "url": "db.internal", "tasks.max": "1", "password": "hunter2"}
     subject = {"subject": name, "format": "avro", "schema": '"int"', "compatibility": "FULL"}
     document = {"owner": name, "scope": {"connectors": ["*"]}, "schemas": [subject]}
-    document["connectors"] = [{"name": name, "config": config}]
+    document["connectors"] = [{"name": name, "config": config, "state": "stopped"}]
     flags = "--connect", worker.url, "--registry", registry.url, "--delete", "--on-drift"
     saved = json.loads(state(logctl, "plan", document, *flags, "keep", "-o", "json").out)
-    assert not any(text in json.dumps(saved["aims"]["state_files"]) for text in ("db.internal", "password"))
+    assert not any(text in json.dumps(saved["aims"]["state_files"]) for text in ("db.internal", "hunter2"))
     assert state(logctl, "apply", document, *flags, "keep", "-y").code == 0
     worker.configs[name] |= {"url": "standby", "batch.size": "5"}
     worker.configs["extra"] = {"name": "extra", "connector.class": "Sink"}
@@ -310,6 +310,7 @@ def test_the_drift_of_connectors_and_subjects_is_kept_until_it_is_reverted(logct
     for changes in ("1 change", "0 changes"):
         kept = state(logctl, "apply", document, *flags, "keep", "-y")
         assert kept.err.splitlines()[-1] == f"0 additions, {changes}, 0 deletions, 4 drifts kept"
+        assert "standby" not in kept.err
         assert worker.configs[name] == {**config, "name": name, "url": "standby", "batch.size": "5"}
     assert ("extra" in worker.configs, registry.get(f"/config/{name}")["compatibilityLevel"]) == (True, "NONE")
     assert state(logctl, "apply", document, *flags, "revert", "-y").code == 0

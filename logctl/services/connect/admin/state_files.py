@@ -37,6 +37,7 @@ from logctl.services.connect.admin.status import (
     with_nulls,
     without_nulls,
 )
+from logctl.services.connect.model.masking import DEFAULT_RULES, masked_config
 
 
 class DeclaredConnector(NamedTuple):
@@ -85,22 +86,27 @@ def add_operations(
 
 
 def _compared(item: Item, definition: ConnectorDefinition, connector: Connector | None) -> Compared:
-    """Return the connector's state and settings, without its secrets."""
-    masked = connector.masked if connector else {}
-    secrets = {key for key, value in masked.items() if HIDDEN in value}
-    secrets |= {key for key, value in definition.config.items() if names_source(value) or is_secret_setting(key, value)}
+    """Return the connector's state and settings. Of a secret, only the presence is compared."""
+    present, rules = (connector.config, connector.rules) if connector else ({}, DEFAULT_RULES)
+    secrets = {
+        key
+        for key, value in (*present.items(), *definition.config.items())
+        if HIDDEN in value or names_source(value) or rules.is_secret(key) or is_secret_setting(key, value)
+    }
 
     def values(config: Mapping[str, str], state: str | None) -> Values:
-        public = {PRIVATE + key: value for key, value in config.items() if key not in secrets and key != "name"}
+        public = {PRIVATE + key: HIDDEN if key in secrets else value for key, value in config.items() if key != "name"}
         return {**public, "state": state}
 
     def keeping(kept: Values) -> DeclaredConnector:
-        settings = {field.removeprefix(PRIVATE): value for field, value in kept.items() if field != "state"}
-        config = without_nulls({**definition.config, **settings})
+        keys = (field.removeprefix(PRIVATE) for field in kept if field != "state")
+        config = without_nulls({**definition.config, **{key: present.get(key) for key in keys}})
         return DeclaredConnector(definition._replace(config=config, state=kept.get("state", definition.state)))
 
-    present = values(masked, connector.target_state) if connector else None
-    return compared_item(item, values(definition.config, definition.state), present, keeping)
+    declared = values(definition.config, definition.state)
+    compared = compared_item(item, declared, values(present, connector.target_state) if connector else None, keeping)
+    shown = (*masked_config(present, rules).items(), *masked_config(definition.config, rules).items())
+    return compared._replace(masked={PRIVATE + key for key, value in shown if HIDDEN in value})
 
 
 def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -> dict[str, Any]:
