@@ -20,6 +20,7 @@ from logctl.admin.state.kind_plan import empty_kind_plan
 from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
+from logctl.admin.state.unfinished_signs import may_have_unfinished_work
 from logctl.admin.team.field_values import SET
 from logctl.admin.team.temporary_settings import read_temporary_settings
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
@@ -87,12 +88,13 @@ class ApplyFiles(NamedTuple):
             self.paths, deletes=self.delete, parameters=self.parameters, strimzi_users=self.strimzi_users
         )
         _require_apis(session, declared)
-        moves = factor_changes(session, declared, self.move_limits)
+        reads_journal = may_have_unfinished_work(session, declared.topics)
+        moves = factor_changes(session, declared, self.move_limits, may_be_throttled=reads_journal)
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
         state = state._replace(moves=moves, set_passwords=self.set_passwords, start_groups=self.start_groups)
-        if moves is None:  # a move removes the throttles that earlier moves have left
+        if reads_journal and moves is None:  # a move removes the throttles that earlier moves have left
             state = state._replace(cleanup=leftover_settings(session, declared))
-        if declared.topics:
+        if reads_journal or moves:
             state = state._replace(temporary=read_temporary_settings(session.cluster))
         state = state._replace(services=self._services(session, declared))
         if self.on_drift or not state.wants().needs_no_broker:

@@ -63,15 +63,20 @@ class FactorChanges(NamedTuple):
         return raises_minimum or any("partitions" in (change.after or {}) for change in changes)
 
 
-def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> FactorChanges | None:
+def factor_changes(
+    session: Session, declared: Declared, limits: MoveLimits, *, may_be_throttled: bool
+) -> FactorChanges | None:
     """Read what the move needs; None if all topics have their replication factors."""
     factors = {topic.name: topic.replication_factor for topic in declared.topics if topic.replication_factor}
     if not factors:
         return None
+    # A scope needs all topics anyway, and equal metadata is decoded once.
+    request = SnapshotRequest(None if declared.scoped("topics") else tuple(factors))
+    if not may_be_throttled and _has_settled_factors(declared, observe(session, request)):
+        return None
     if "moving" not in limits.allowed and is_shared(session.cluster):
         wait_for_leases(session, _moves_elsewhere(session, set(factors)))
-    # A scope needs all topics anyway, and equal metadata is decoded once.
-    seen = observe(session, SnapshotRequest(None if declared.scoped("topics") else tuple(factors)))
+    seen = observe(session, request)
     is_moving = any(topic.leaving for name, topic in seen.topics.items() if name in factors)
     unfinished = _interrupted_topics(session) if is_moving else set()
     moved = [
@@ -94,6 +99,12 @@ def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> 
         message = f"{item.where}: {item} has replication factor {present}, not {moved[0].replication_factor}"
         raise NotOffered(f"{message}: {error.message}", f"declare the replication factor {present}") from error
     return FactorChanges({topic.name: factors[topic.name] for topic in moved}, limits, snapshot)
+
+
+def _has_settled_factors(declared: Declared, seen: Snapshot) -> bool:
+    """Return whether the existing topics have their declared replication factors, and none is moving."""
+    existing = ((wanted, seen.topics[wanted.name]) for wanted in declared.topics if wanted.name in seen.topics)
+    return not any(topic.leaving or has_other_factor(wanted, topic) for wanted, topic in existing)
 
 
 def leftover_settings(session: Session, declared: Declared) -> Plan:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
 
 _POLICY: Final = "cleanup.policy"
-_TEMPORARY: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
+TRIM_SETTINGS: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
 _RESTORE: Final = "log.restore_policy"
 _RESTORE_TIMEOUT_S: Final = 30.0
 
@@ -57,7 +57,9 @@ def compacted_topics(session: Session, topics: Iterable[str]) -> dict[str, Compa
     left to the cluster's refusal."""
     entities = [Entity("topic", topic) for topic in topics if not topic.startswith("__")]
     compacted = {}
-    for (_, topic), configs in describe_each(session.cluster, entities, session.deadline, _TEMPORARY).answers.items():
+    for (_, topic), configs in describe_each(
+        session.cluster, entities, session.deadline, TRIM_SETTINGS
+    ).answers.items():
         present = _own(configs)
         if earlier := _unrestored(session, topic, present):
             compacted[topic] = CompactedTopic(_topic_id(session, topic), earlier, is_left_open=True)
@@ -81,7 +83,7 @@ def check_policy_change(session: Session, topic: str, own: OwnSettings) -> None:
     if _without_temporary(_read_own(session, topic), own) != own:
         hint = f"check the settings with `logctl config list --topic {topic}`, and repeat the command"
         raise StalePlan(f"{_POLICY} or the retention of topic {topic} has changed since the plan was made", hint)
-    _alter(session, topic, _TEMPORARY, dry=True)
+    _alter(session, topic, TRIM_SETTINGS, dry=True)
 
 
 @contextmanager
@@ -89,7 +91,7 @@ def deletion_allowed(session: Session, topic: str, own: OwnSettings) -> Iterator
     """Give the topic the temporary settings for the time of the block."""
     own = _without_temporary(_read_own(session, topic), own)
     try:
-        _alter(session, topic, _TEMPORARY)
+        _alter(session, topic, TRIM_SETTINGS)
         yield
     except KeyboardInterrupt:
         session.cluster.client.close()  # a response may be half read
@@ -122,14 +124,14 @@ class OpenTrim(NamedTuple):
 
     def own_settings(self, settings: OwnSettings) -> OwnSettings:
         """Return the policy and the retention among the topic's present settings, without the temporary values."""
-        present = {name: settings.get(name) for name in _TEMPORARY}
+        present = {name: settings.get(name) for name in TRIM_SETTINGS}
         # A run that wrote its end has tried to restore, and has failed only if no value is back.
-        if self.has_ended and present != _TEMPORARY:
+        if self.has_ended and present != TRIM_SETTINGS:
             return present
         if not self.is_foreign:
             return _without_temporary(present, self.own)
         # The values may be forged. They return only with the policy `compact`, under which no retention applies.
-        if present[_POLICY] != _TEMPORARY[_POLICY]:
+        if present[_POLICY] != TRIM_SETTINGS[_POLICY]:
             return present
         return _without_temporary(present, {**self.own, _POLICY: "compact"})
 
@@ -149,7 +151,7 @@ def open_trims(records: Iterable[JournalledPlan]) -> dict[tuple[str, str], OpenT
 
 def _unrestored(session: Session, topic: str, present: OwnSettings) -> OwnSettings | None:
     """Return the topic's own settings, if its last trim in the journal has left temporary values behind."""
-    if not present.items() & _TEMPORARY.items():
+    if not present.items() & TRIM_SETTINGS.items():
         return None
     from logctl.admin.journal.cluster_plans import cluster_plans
 
@@ -169,11 +171,11 @@ def _own(configs: Iterable[Config]) -> OwnSettings:
 
 
 def _read_own(session: Session, topic: str) -> OwnSettings:
-    return _own(describe_settings(session.cluster, Entity("topic", topic), session.deadline, tuple(_TEMPORARY)))
+    return _own(describe_settings(session.cluster, Entity("topic", topic), session.deadline, tuple(TRIM_SETTINGS)))
 
 
 def _without_temporary(present: OwnSettings, own: OwnSettings) -> OwnSettings:
-    return {name: own.get(name) if value == _TEMPORARY[name] else value for name, value in present.items()}
+    return {name: own.get(name) if value == TRIM_SETTINGS[name] else value for name, value in present.items()}
 
 
 def _restore(session: Session, topic: str, own: OwnSettings) -> None:
