@@ -32,7 +32,7 @@ ROUNDS = 7
 COMMANDS = {
     "topic create t{0}": GOAL_S,
     "config set --topic orders retention.ms={0}0d -y": GOAL_S,
-    "state apply state-{0}.yaml -y": GOAL_S,  # like a move, this reads the unfinished work
+    "state apply state-{0}.yaml -y": GOAL_S,
     "topic list": None,
     "audit list --topic prices": None,
 }
