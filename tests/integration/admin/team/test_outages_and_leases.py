@@ -115,6 +115,16 @@ def test_a_repeated_job_waits_for_the_lease_of_the_killed_job(team, address, tmp
             assert "resume" not in operator("reassign", *words).out
 
 
+def test_a_job_without_edits_removes_the_throttle_that_a_colleagues_move_has_left(team):
+    ann, bob = team
+    plan_id = abandoned_move(ann, "settled", "reassign move settled --to 2 --throttle 1MiB -y")
+    file, removal = b"owner: shop\ntopics: [{name: settled, replication_factor: 1}]", f"of reassignment {plan_id}"
+    wait_until(lambda: removal in bob("state", "plan", "-", stdin=file).out, "the end of the move")
+    bob("state", "apply", "-", "-y", stdin=file)
+    wait_until(lambda: "settled" not in bob("reassign", "throttle", "show").out, "the removal of the throttle")
+    bob("audit", "close", plan_id, "-y", code=None)
+
+
 def test_an_abandoned_move_is_named_by_its_id_and_before_its_throttle(team):
     ann, bob = team
     plan_id = abandoned_move(ann, "left", "reassign move left --to 2 --throttle 1MiB -y")
