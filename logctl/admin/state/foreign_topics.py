@@ -176,7 +176,7 @@ class ForeignTopics:
 
 def unread_users(files: Iterable[str]) -> KafkaUsers:
     """Return the KafkaUsers of files that are not applied, as skipped. Raises UsageError if such a file is invalid."""
-    users = {}
+    users: dict[tuple[str, str], KafkaUser] = {}
     for file in (file for file in files if file_matches(file, r"kind\W+KafkaUser")):
         reader = ForeignTopics(reads_users=True)
         try:
