@@ -46,7 +46,9 @@ def changed_values(change: Change) -> Iterator[tuple[Resource, str, str | None, 
     resource, before, after = change
     if resource.kind == "replicas" and before and after:
         resource = Resource("topic", resource.name.partition(":")[0])
-        before, after = ({"replication_factor": len(state.get("replicas", ()))} for state in (before, after))
+        before, after = ({"replication_factor": len(state.get("brokers", ()))} for state in (before, after))
+    elif resource.kind == "tier":
+        resource = Resource("topic", resource.name)
     old, new = _state_values(before), _state_values(after)
     for field in new if after is not None else (EXISTENCE,):
         if old.get(field) != new.get(field):
