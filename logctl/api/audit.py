@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.journal.changed_since import shown_with_present
 from logctl.admin.journal.history import History, read_history
 from logctl.admin.journal.history_filter import HistoryFilter
 from logctl.admin.journal.journal import Journal
-from logctl.admin.journal.listing import ListedPlan, ShownPlan, plan_row, shown
+from logctl.admin.journal.listing import ListedPlan, ShownPlan, plan_row
 from logctl.admin.journal.reading import (
     SHARED_TIMEOUT_S,
     UNSHARED_TIMEOUT_S,
@@ -56,8 +57,9 @@ class Audit(AuditCommands):
 
     @hints_in_tracebacks()
     def show(self, change_id: str) -> ShownPlan:
-        """Return a recorded change with the outcome of each step, and the previous state of its resources."""
-        return shown(history_for(self._sessions, change_id).find(change_id))
+        """Return a recorded change with the outcome of each step, the previous state of its resources, and the values
+        that no longer hold."""
+        return shown_with_present(history_for(self._sessions, change_id).find(change_id), self._sessions.open)
 
 
 def history_for(sessions: Sessions, change_id: str) -> History:

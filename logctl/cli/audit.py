@@ -16,6 +16,7 @@ from logctl.admin.journal.listing import (
     OfJournal,
     ShownPlan,
     author_text,
+    changed_text,
     overrides_cell,
     plan_row,
     plan_text,
@@ -127,6 +128,8 @@ SHOWN = Listing(
             Column("REMAINING", lambda plan: consequences_cell(plan["remaining"])),
             Column("OVERRIDES", overrides_cell),
             *LAST_COLUMNS,
+            Column("CHANGED-SINCE", lambda plan: "; ".join(map(changed_text, plan["changed_since"] or ())) or None),
+            plain("COMPARISON-ERROR", "comparison_error"),
         ),
     ),
     OfJournal,
@@ -217,6 +220,8 @@ def show_command(
 ) -> View:
     """Show a recorded change: who made it, the outcome of each step, and the previous state of the resources.
 
+    If the cluster answers, the values that no longer hold are named, with their present values.
+
     \b
     Example:
       logctl audit show last
@@ -229,10 +234,13 @@ def show_command(
     if wanted == "last" or local.has(wanted):
         record = _history_for(local, wanted, target, is_confirmed=True).find(wanted)
         if not record.is_shared:
-            return SHOWN.view([shown(record)], **_of_journal(Journal(), local))
+            return SHOWN.view([_compared(record, recorded_target(target, record))], **_of_journal(Journal(), local))
         wanted, target = record.plan_id if wanted == "last" else wanted, recorded_target(target, record)
     journal, history = _with_team(local, target)
-    return SHOWN.view([shown(history.find(wanted))], **_of_journal(journal, local))
+    record = history.find(wanted)
+    if journal.fault and not journal.is_shared:  # the cluster has just failed to answer
+        return SHOWN.view([{**shown(record), "comparison_error": journal.fault}], **_of_journal(journal, local))
+    return SHOWN.view([_compared(record, target)], **_of_journal(journal, local))
 
 
 @journal_command
@@ -277,6 +285,21 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------
+
+
+def _compared(record: JournalledPlan, target: ClusterTarget) -> ShownPlan:
+    """Return the plan with its values that no longer hold. No password is asked for."""
+    from logctl.admin.contexts.session import open_session
+    from logctl.admin.contexts.target import chosen_target
+    from logctl.admin.journal.changed_since import shown_with_present
+    from logctl.admin.journal.reading import SHARED_TIMEOUT_S
+
+    if not (target.bootstrap or target.context):
+        target = chosen_target(None, None, target.command_config, target.properties)
+    plan = shown_with_present(record, lambda: open_session(target, SHARED_TIMEOUT_S))
+    if error := plan["comparison_error"]:
+        output.note(f"whether the change still holds is unknown: {error}")
+    return plan
 
 
 def _carry_out(

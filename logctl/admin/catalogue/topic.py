@@ -143,7 +143,7 @@ def describe(
         ),
     ] = None,
 ) -> View:
-    """Show topics with their size, last write, readers, settings, and every partition's leader and replicas.
+    """Show topics with their owner, size, last write, readers, settings, and every partition's leader and replicas.
 
     Replaces kafka-topics --describe, and selects partitions by the same rules.
     """

@@ -7,6 +7,8 @@ from itertools import chain
 from typing import Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.journal.owners import read_owners_briefly
+from logctl.admin.journal.team_topics import discover_ahead
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import join_names
@@ -20,7 +22,7 @@ from logctl.admin.topics.listing import (
 from logctl.admin.topics.topics import FoundTopics, TopicSelection, pages
 from logctl.admin.topics.usage_listing import FEW_TOPICS, USAGE_COLUMNS, TopicUsage
 from logctl.client.reading import one_reading, together
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 
 _USAGE_TIMEOUT_S: Final = 5.0
 
@@ -75,11 +77,14 @@ def descriptions(
         failures.update(missing if usage else {})
         return by_topic
 
+    meant.check()
+    discover_ahead(session.cluster, session.deadline)
     with one_reading(session.cluster, unless=usage is False):
         expects_usage = bool(meant.names) if usage is None else usage
         first = _page_before_usage(session, meant, following) if expects_usage else next(following)
         failures.update(first.failures)
         first_usage = usage_of(first)
+        owners = read_owners_briefly(session)
 
     def items() -> Iterator[DescribedTopic]:
         for page in chain([first], following):
@@ -90,10 +95,14 @@ def descriptions(
                     continue
                 chosen = with_faults(topic, page, faults)
                 if chosen.partitions or not faults:
-                    item = described(chosen, topic, page)
+                    item = described(chosen, topic, page, owners)
                     yield {**item, "usage": by_topic[topic.name]} if by_topic else item
 
     view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
+    if owners.error:
+        view = view._replace(extra={**view.extra, "owners_error": owners.error.message})
+        if not isinstance(owners.error, AccessDenied):  # most users of a cluster need no right on the team's topics
+            session.cluster.warn_operator(f"the owners of topics are not shown: {owners.error.message}")
     if usage and view.nested:
         columns = (*view.nested.columns, *USAGE_COLUMNS)
         view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
@@ -104,8 +113,6 @@ def _page_before_usage(session: Session, meant: TopicSelection, following: Itera
     """Return the next page, and meanwhile prepare for reading its usage."""
     from logctl.admin.topics.topic_usage import prepare_usage
 
-    meant.check()
-    session.cluster.entrance(session.deadline)
     _, page = together(
         session.cluster, lambda: prepare_usage(session.cluster, session.deadline), lambda: next(following)
     )

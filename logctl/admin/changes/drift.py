@@ -10,6 +10,8 @@ if TYPE_CHECKING:
 
 EXISTENCE: Final = "exists"
 """The field that is set while a resource exists."""
+LASTING_KINDS: Final = ("topic", "acl", "quota", "user", "replicas", "tier")
+"""The kinds of resources on brokers that stay as they were set, unlike offsets and leaders."""
 
 
 class OnDrift(StrEnum):

@@ -7,6 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
+from logctl.admin.changes.drift import LASTING_KINDS
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences, Estimator, resource_kind
 from logctl.admin.contexts.session import Session
@@ -28,6 +29,10 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         return (*of_files, *(event.consequence for event in check_aims(plan, session)))
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
     estimators = dict.fromkeys(estimate for kind in dict.fromkeys(kinds) for estimate in _estimators(kind))
+    if not plan.state_files and any(kind in LASTING_KINDS for kind in kinds):
+        from logctl.admin.effects.managed_values import managed_value_consequences
+
+        estimators[managed_value_consequences] = None
     consequences = [
         consequence
         for estimate in estimators

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Protocol, TypeVar
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.journal.team_topics import DECLARATIONS, STATE_TOPIC, TEAM_TOPICS, discover_in, team_topics
+from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, OperationFailed
@@ -76,6 +77,23 @@ class DeclarationStore(Generic[DeclarationT]):
         in_force = (entry for entry in entries if self._is_in_force(entry.declaration))
         return sorted(in_force, key=lambda entry: entry.declaration.name)
 
+    def named(
+        self, cluster: Cluster, limit: Deadline | None = None
+    ) -> Callable[[str], list[StoredDeclaration[DeclarationT]]]:
+        """Read the store, and return a function that finds the declarations of a name without parsing the other shared
+        entries. Raises LogctlError if the store cannot be read, or not within `limit`."""
+        table, error = _shared_table(cluster, limit)
+        if error:
+            raise error
+        local = self._local(cluster)
+
+        def find(name: str) -> list[StoredDeclaration[DeclarationT]]:
+            entries = [*self._shared(table, [self._key(name)])] if table else []
+            entries += [StoredDeclaration(local[name])] if name in local else []
+            return [entry for entry in entries if self._is_in_force(entry.declaration)]
+
+        return find
+
     def outage(self, cluster: Cluster) -> LogctlError | None:
         """Return why the shared declarations cannot be read."""
         return _shared_table(cluster)[1]
@@ -121,9 +139,9 @@ class DeclarationStore(Generic[DeclarationT]):
     def _key(self, name: str) -> str:
         return f"{self._plural}/{name}"
 
-    def _shared(self, table: DocumentTable) -> Iterator[StoredDeclaration[DeclarationT]]:
-        """Yield the table's declarations of this kind, without the malformed entries."""
-        for key in table.names():
+    def _shared(self, table: DocumentTable, keys: Collection[str] = ()) -> Iterator[StoredDeclaration[DeclarationT]]:
+        """Yield the table's declarations of this kind, or only those with these keys, without the malformed entries."""
+        for key in keys or table.names():
             if key.startswith(self._key("")) and (document := table.document(key)):
                 with suppress(ValueError, TypeError, KeyError):
                     entry = StoredDeclaration(self._parse(document), document["by"])
@@ -192,13 +210,13 @@ def identified_cluster(session: Session) -> Cluster:
     return session.cluster
 
 
-def _shared_table(cluster: Cluster) -> tuple[DocumentTable | None, LogctlError | None]:
+def _shared_table(cluster: Cluster, limit: Deadline | None = None) -> tuple[DocumentTable | None, LogctlError | None]:
     """Return the declarations of a shared cluster with their new records, and the error of reading those."""
     with suppress(LogctlError):  # a cluster that does not answer counts as not shared
         if STATE_TOPIC in team_topics(cluster):
             from logctl.admin.journal.tables import table_of
 
             table = table_of(cluster, DECLARATIONS)
-            if (error := table.refresh(cluster)) or is_shared(cluster):
+            if (error := table.refresh(cluster, limit)) or is_shared(cluster):
                 return table, error
     return None, None

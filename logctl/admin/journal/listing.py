@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 
 UNNAMED: Final = "no plan id was given"
+_CHANGED_SHOWN: Final = 20
 
 
 class RulesOverride(TypedDict):
@@ -66,6 +67,14 @@ class ShownChange(TypedDict):
     verified: bool
 
 
+class ChangedValue(TypedDict):
+    kind: str
+    name: str
+    field: Annotated[str, "a setting, a limit or another field of the resource; 'exists' for the whole resource"]
+    left: Annotated[Any, "the value after the change; null: not set"]
+    present: Annotated[Any, "the value in the cluster now; null: not set"]
+
+
 class ShownPlan(ListedPlan):
     pid: Annotated[int, "id of the logctl process that started the plan, on the host where it ran"]
     error: Annotated[str, "error message; empty if the change did not fail"]
@@ -75,6 +84,8 @@ class ShownPlan(ListedPlan):
     remaining: Annotated[list[ListedConsequence], "the parts of the request that were not true after the change"]
     changes: list[ShownChange]
     steps: list[ShownStep]
+    changed_since: Annotated[list[ChangedValue] | None, "the change's values that no longer hold; null: not compared"]
+    comparison_error: Annotated[str | None, "why the cluster's present values could not be read; otherwise null"]
 
 
 class OfJournal(TypedDict):
@@ -188,7 +199,23 @@ def shown(record: JournalledPlan) -> ShownPlan:
             }
             for number, step in enumerate(plan.steps)
         ],
+        "changed_since": None,
+        "comparison_error": None,
     }
+
+
+def changed_text(value: ChangedValue) -> str:
+    """Return the present state of a value that no longer holds."""
+    from logctl.admin.changes.drift import EXISTENCE
+    from logctl.admin.changes.snapshot import Resource
+    from logctl.admin.listings.setting_values import with_units
+
+    resource, field, present = Resource(value["kind"], value["name"]), value["field"], value["present"]
+    if field == EXISTENCE:
+        return f"{resource} {'exists again' if present else 'does not exist'}"
+    if field == "id":
+        return f"{resource} was deleted and created again"
+    return f"{resource} now has " + (f"no {field} set" if present is None else with_units(f"{field}={present}"))
 
 
 def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequence[Mapping[str, Any]]], str]) -> str:
@@ -205,6 +232,7 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
     address = "another machine" if plan["foreign"] else plan["bootstrap"] or "a service"
     target = plan["context"] or f"{address}, cluster {plan['cluster_id'] or '(unknown)'}"
     origin = f"{plan['command']} was run" if plan["command"] else "planned"
+    changed = plan.get("changed_since") or ()
     lines = [
         f"{plan['name']}  {plan['title']}: {plan['state']}",
         f"{origin} by {author_text(plan)} at {plan['at']} on {target}",
@@ -215,6 +243,8 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),
         *([f"error: {plan['error']}"] if plan["error"] else []),
         *(f"remained: {entry['message']}; {entry['advice']}".removesuffix("; ") for entry in plan.get("remaining", ())),
+        *(f"no longer holds: {changed_text(value)}" for value in changed[:_CHANGED_SHOWN]),
+        *([f"{len(changed):,} values no longer hold; -o json has all"] if changed[_CHANGED_SHOWN:] else []),
     ]
     return "".join(f"{neutral(line)}\n" for line in lines) + history_text(changes, table)
 

@@ -19,7 +19,7 @@ from logctl.admin.journal.entry_shapes import event_fields
 from logctl.admin.journal.playbook_entries import published_key, published_run_entry
 from logctl.admin.journal.shapes import Malformed
 from logctl.admin.journal.shared_actions import SHARED_ARGUMENTS
-from logctl.admin.journal.tables import MAX_PARTS, PART_BYTES
+from logctl.admin.journal.team_topics import MAX_PARTS, PART_BYTES
 from logctl.admin.listings.wording import join_names
 from logctl.security.secrets import HIDDEN, looks_secret
 

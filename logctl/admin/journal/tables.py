@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, Final, TypeVar
 from weakref import WeakKeyDictionary
 
-from logctl.admin.journal.team_topics import PATIENCE_S, TEAM_TOPICS, discover_in
+from logctl.admin.journal.team_topics import MAX_PARTS, PART_BYTES, PATIENCE_S, TEAM_TOPICS, discover_in
 from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
@@ -28,8 +28,6 @@ from logctl.wire.records import Record, build_batch, iter_batches, read_header
 
 Document = dict[str, Any]
 
-PART_BYTES: Final = 256 << 10
-MAX_PARTS: Final = 256
 _MAX_TABLE_BYTES: Final = 512 << 20
 _RECORD_BYTES: Final = 100
 _FETCH: Final = FetchOptions(max_bytes=2 << 20, partition_bytes=2 << 20)
@@ -111,10 +109,11 @@ class DocumentTable:
         suffix = "" if part == (1, 1) and "#" not in name else "#{}/{}".format(*part)
         return f"{self._prefix}{name}{suffix}".encode()
 
-    def refresh(self, cluster: Cluster) -> LogctlError | None:
-        """Read the new records. After an error, which is returned, the table has what was read before."""
+    def refresh(self, cluster: Cluster, limit: Deadline | None = None) -> LogctlError | None:
+        """Read the new records. After an error, which is returned, the table has what was read before.
+        `limit` ends an optional read early, which does not make later calls avoid the leader."""
         try:
-            while _with_leader(cluster, self.place, partial(self._fetch, cluster)):
+            while _with_leader(cluster, self.place, partial(self._fetch, cluster), limit):
                 pass
         except LogctlError as error:
             return error
@@ -183,9 +182,11 @@ def table_of(cluster: Cluster, place: TopicPartition) -> DocumentTable:
     return tables[place]
 
 
-def _with_leader(cluster: Cluster, place: TopicPartition, request: Callable[[Deadline], _T]) -> _T:
+def _with_leader(
+    cluster: Cluster, place: TopicPartition, request: Callable[[Deadline], _T], limit: Deadline | None = None
+) -> _T:
     """Make a request, and follow the partition's leader if that has moved. Raises LogctlError."""
-    deadline, backoff = Deadline(PATIENCE_S), Backoff()
+    deadline, backoff = limit or Deadline(PATIENCE_S), Backoff()
     silent = _by_cluster.setdefault(cluster, _ClusterTables()).silent
     is_repeated = False
     while True:
@@ -198,7 +199,8 @@ def _with_leader(cluster: Cluster, place: TopicPartition, request: Callable[[Dea
             return request(deadline)
         except LogctlError as error:
             if deadline.expired or isinstance(error, DeadlineExceeded):
-                silent[leader] = Deadline(_REST_S), error.message
+                if limit is None:
+                    silent[leader] = Deadline(_REST_S), error.message
                 raise
             if error.kafka_name not in _MOVED and (is_repeated or error.kafka_name):
                 raise

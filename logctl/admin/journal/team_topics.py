@@ -24,6 +24,9 @@ RULES: Final = (RULES_TOPIC, 0)
 
 SHARING_MARK: Final = "sharing"
 """The document in DECLARATIONS which shows that the topics are this cluster's own, and no copy."""
+PART_BYTES: Final = 256 << 10
+MAX_PARTS: Final = 256
+"""A document is stored as at most so many records of PART_BYTES."""
 LEASE_PREFIX: Final = "logctl-change-"
 LEASE_S: Final = 15.0
 PATIENCE_S: Final = 3.0

@@ -14,6 +14,7 @@ from logctl.admin.topics.usage_listing import TopicUsage, usage_lines
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Moves, Partition, Topic
+    from logctl.admin.journal.owners import Owners
     from logctl.admin.topics.sizes import TopicSize
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.routing import PartitionReassignment
@@ -48,7 +49,17 @@ class DescribedPartition(TypedDict):
     last_known_elr: Annotated[list[int] | None, "last known eligible leader replicas (KIP-966); null: not reported"]
 
 
-class DescribedTopic(WithUsage):
+class TopicOwner(TypedDict):
+    owner: Annotated[str | None, "owner of the state file that declares the topic; null: none is known"]
+    file: Annotated[str | None, "name of that state file"]
+    description: Annotated[str | None, "the topic's description in that state file"]
+
+
+class OfDescribedTopics(OfCluster, total=False):
+    owners_error: Annotated[str, "why the owners could not be read; otherwise absent"]
+
+
+class DescribedTopic(WithUsage, TopicOwner):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
@@ -101,8 +112,9 @@ DESCRIBED = Listing(
             plain("CONFIGS", "configs"),
         ),
         details=lambda item: _usage_text(item),
+        last_item_columns=(plain("OWNER", "owner"), plain("FILE", "file"), plain("DESCRIPTION", "description")),
     ),
-    OfCluster,
+    OfDescribedTopics,
 )
 
 
@@ -217,10 +229,10 @@ def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
     return topic._replace(partitions=tuple(partition for partition in topic.partitions if kept(partition)))
 
 
-def described(topic: Topic, whole: Topic, selected: FoundTopics) -> DescribedTopic:
+def described(topic: Topic, whole: Topic, selected: FoundTopics, owners: Owners) -> DescribedTopic:
     from logctl.admin.partitions.partitions import STILL
 
-    moving = selected.moving
+    moving, owner = selected.moving, topic_owner(owners, topic.name)
     rows = [
         partition_row(partition, None if moving is None else moving.get((topic.name, partition.number), STILL))
         for partition in topic.partitions
@@ -233,7 +245,24 @@ def described(topic: Topic, whole: Topic, selected: FoundTopics) -> DescribedTop
         "partition_count": len(whole.partitions),
         "configs": topic.configs or {},
         "partitions": rows,
+        "owner": owner["owner"],
+        "file": owner["file"],
+        "description": owner["description"],
     }
+
+
+def topic_owner(owners: Owners, topic: str) -> TopicOwner:
+    from logctl.admin.changes.snapshot import Resource
+
+    if (entry := owners.of(Resource("topic", topic))) is None:
+        return {"owner": None, "file": None, "description": None}
+    return {"owner": entry.owner, "file": entry.file or None, "description": entry.description.strip() or None}
+
+
+def owner_text(item: Mapping[str, Any]) -> str:
+    """Return 'OWNER (FILE): DESCRIPTION' without the missing parts, or '' for a topic without an owner."""
+    forms = {"owner": "{}", "file": " ({})", "description": ": {}"}
+    return neutral("".join(form.format(item[field]) for field, form in forms.items() if item.get(field)))
 
 
 def partition_row(partition: Partition, move: PartitionReassignment | None) -> DescribedPartition:
@@ -294,7 +323,8 @@ def _headline(item: Mapping[str, Any]) -> str:
     configs = "".join(
         f"  {name}={value}{notes.get((name, value), '')}\n" for name, value in sorted(item["configs"].items())
     )
-    return neutral(", ".join(parts)) + "\n" + neutral_text(configs)
+    owner = f"owner {owner_text(item)}\n" if item.get("owner") else ""
+    return neutral(", ".join(parts)) + "\n" + neutral_text(configs) + owner
 
 
 def _usage_text(item: Mapping[str, Any]) -> str:

@@ -57,7 +57,7 @@ class TopicCommands(Commands):
         if_exists: bool = False,
         usage: bool | None = None,
     ) -> Rows[rows.DescribedTopic]:
-        """Show topics with their size, last write, readers, settings, and every partition's leader and replicas.
+        """Show topics with their owner, size, last write, readers, settings, and every partition's leader and replicas.
 
         Returns the rows of `logctl topic describe`.
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import count_text, rate_count_text, size_text
 from logctl.admin.listings.wording import counted
+from logctl.admin.topics.listing import owner_text, topic_owner
 from logctl.admin.topics.usage_listing import last_write_text
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, kept
@@ -77,7 +78,23 @@ def _read_summary(topic: str, session: Session, visible: Sequence[str]) -> ReadI
     }
     figures = figure_meter(session).look(cluster, [topic], deadline)
     tier = {"tier": _read_tier(topic, session)} if any(entry.is_tiered for entry in figures) else {}
-    return ReadItems([entry._asdict() | shape | tier for entry in figures])
+    [owner] = _read_owner(topic, session, visible).items
+    return ReadItems([{**entry._asdict(), **shape, **tier, **owner} for entry in figures])
+
+
+def owner_source(topic: str) -> PolledSource:
+    return PolledSource(f"owner of topic {topic}", 10.0, partial(_read_owner, topic))
+
+
+def _read_owner(topic: str, session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.admin.journal.owners import read_owners_briefly
+
+    return ReadItems([{"name": topic, **topic_owner(read_owners_briefly(session), topic)}])
+
+
+def owner_lines(item: Item | None) -> list[Line]:
+    """Return a line with the topic's owner, file and description, or no line."""
+    return [[("owner ", MUTED), (owner_text(item), "")]] if item and item.get("owner") else []
 
 
 def _read_tier(topic: str, session: Session) -> Item | None:
@@ -89,7 +106,7 @@ def _read_tier(topic: str, session: Session) -> Item | None:
 
 
 def topic_summary(store: ReadingStore, topic: str) -> list[Line]:
-    """A line of figures, without those that are not reported; a line for a tiered topic; a line of faults."""
+    """Return a line of the reported figures, and a line each for an owner, tiering and faults."""
     source = summary_source(topic).name
     item, faults = store.item(source, topic), topic_faults(store, topic)
     if item is None:
@@ -98,7 +115,8 @@ def topic_summary(store: ReadingStore, topic: str) -> list[Line]:
     role = STRONG if store.reading(source).error is None else MUTED
     line = [span for figure in _figures(item, role) for span in (*figure, ("  ", ""))]
     tier = [_tier_line(item["tier"], role)] if item.get("tier") else []
-    return [line[:-1], *tier, *([[(f"partitions: {faults_text(faults)}", faults_role(faults))]] if faults else [])]
+    of_faults = [[(f"partitions: {faults_text(faults)}", faults_role(faults))]] if faults else []
+    return [line[:-1], *owner_lines(item), *tier, *of_faults]
 
 
 def _tier_line(tier: Item, role: str) -> Line:

@@ -22,7 +22,16 @@ from logctl.tui.panes.parts import packed_fields
 from logctl.tui.panes.topic import TopicPane, traffic_charts
 from logctl.tui.screens.partitions import Partitions
 from logctl.tui.screens.sql import first_rows
-from logctl.tui.screens.topic_page import FAULTS, faults_role, faults_text, figure_meter, records_text, topic_faults
+from logctl.tui.screens.topic_page import (
+    FAULTS,
+    faults_role,
+    faults_text,
+    figure_meter,
+    owner_lines,
+    owner_source,
+    records_text,
+    topic_faults,
+)
 from logctl.tui.view import Detail, PaneTable, ResourceView
 from logctl.tui.widgets.columns import ESSENTIAL, MUTED, NOT_READ, TableColumn, figure, listed
 from logctl.tui.widgets.rate_columns import topic_rate_columns
@@ -172,6 +181,8 @@ class Topics(ResourceView):
         readers = pane.reader_table()
         lines = packed_fields([*self._fields(item), *pane.skew_fields()], width)
         lines.append(cut([("readers ", MUTED), *self._reader_names(item, readers)], width))
+        owner = self.store.item(owner_source(item["name"]).name, item["name"])
+        lines += (cut(line, width) for line in owner_lines(owner))
         is_moving = any(move["topic"] == item["name"] for move in self.store.fact(HEALTH.name, "moves") or ())
         shape = f"{counted(item['partitions'], 'partition')}, replication {item['replication_factor']}"
         title = f"{item['name']}  {shape}{', moving' * is_moving}"
@@ -196,7 +207,11 @@ class Topics(ResourceView):
         return traffic_charts(self.store, item["name"])
 
     def detail_sources(self, item: Item) -> Sequence[PolledSource]:
-        return Partitions(self.store, item["name"]).sources()[0], *self._pane(item).sources()
+        return (
+            Partitions(self.store, item["name"]).sources()[0],
+            *self._pane(item).sources(),
+            owner_source(item["name"]),
+        )
 
     def _pane(self, item: Item) -> TopicPane:
         return TopicPane(self.store, item["name"], lambda: self._readers(item) or ())

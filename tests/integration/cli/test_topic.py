@@ -188,7 +188,7 @@ def test_a_description_has_every_form(logctl: Logctl, topic: str) -> None:
     head, row = logctl("topic", "describe", topic, "-o", "csv").out.splitlines()
     assert head == (
         "topic,partition,leader,replicas,isr,offline,adding,removing,epoch,elr,last_known_elr,"
-        "id,partitions,replication,internal,configs"
+        "id,partitions,replication,internal,configs,owner,file,description"
     )
     assert row.startswith(f"{topic},0,1,1,1,,")
     wide = logctl("topic", "describe", topic, "-o", "wide", "--no-usage").out.splitlines()
