@@ -45,6 +45,7 @@ nav:
           - guides/playbooks.md
           - guides/python.md
           - guides/state-files.md
+          - guides/strimzi-topicctl.md
           - guides/rules.md
           - guides/team.md
           - guides/testing.md
