@@ -91,6 +91,7 @@ nav:
           - reference/reassignment.md
           - reference/compaction.md
           - reference/state-acls.md
+          - reference/state-services.md
           - reference/playbooks.md
           - reference/apache-scripts.md
       - Nodes:
