@@ -23,8 +23,8 @@ LEFT_OUT = {
     ("partitions", "colleague's undo"): "no change removes partitions",
 }
 _ROUND = (*SUBJECTS, "settings", "settings", "settings")
-_OF_THE_ROUTE = re.compile("revert|drift")
-"""The kinds of warnings which say that a state file takes back a direct change."""
+_OF_THE_ROUTE = re.compile("revert|drift|declared-in-file")
+"""The kinds of warnings which say that a state file takes back a direct change, or must follow that change."""
 _OVERRIDE = "--override-rules law"
 _FAILED, _DECLINED, _DENIED = 1, 5, 8
 
