@@ -93,6 +93,11 @@ def test_local_delays_and_adoptions_still_hold_and_a_saved_plan_adopts(unshared)
     assert hotfixed_topics(unshared) == []
 
 
+def test_a_change_outside_the_journal_is_drift_before_the_first_apply(unshared, tmp_path):
+    Opened(tmp_path, "colleague", UNSHARED)("config", "set", "--topic", "adopted", "retention.ms=-1", "-y")
+    assert "adopted" in hotfixed_topics(unshared)
+
+
 def test_a_finished_restore_is_not_repeated(unshared):
     restore(unshared, "finished")
     assert values(UNSHARED, "finished") == ["a", "b", "c"]

@@ -42,3 +42,5 @@ class Difference(NamedTuple):
     author: Author | None = None
     declaration: str = ""
     """For an undeclared resource, the YAML that would declare the resource."""
+    is_edited: bool = False
+    """The file has changed too since the last apply."""

@@ -182,7 +182,7 @@ def totals_line(plan: Plan) -> str:
     for resource, before, after in plan.without_implied_changes().changes:
         if resource.kind == "replicas":
             changed.add(Resource("topic", resource.name.partition(":")[0]))
-        elif before != after:
+        else:
             (added if _is_absent(before) else deleted if _is_absent(after) else changed).add(resource)
     for resource, field, present, *_ in (*files.edits, *(files.drift or ())):
         if field == EXISTENCE and resource in changed:  # such as a soft deletion

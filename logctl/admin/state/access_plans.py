@@ -7,17 +7,15 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.drift import OnDrift
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.journal.applied import Applied
-from logctl.admin.journal.shapes import prose
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.restoring.denials import temporary_rules
-from logctl.admin.state.acl_owners import entry_name, recorded_owners
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_undeclared
+from logctl.admin.state.owners import entry_name
 from logctl.admin.team.rights import is_team_acl
 from logctl.admin.users import users
 from logctl.client.admin.users import User
@@ -41,7 +39,7 @@ def plan_acls(state: ApplyState, snapshot: Snapshot) -> KindPlan:
     part.warnings.extend(declared.scope_warnings("acls", present))
     kept = {*wanted, *temporary_rules(present)}
     in_scope = [rule for rule in present if rule not in kept and declared.claimants("acls", rule)]
-    removable = _without_other_owners_acls(state, _without_team_acls(state, in_scope, part), part)
+    removable = _without_team_acls(state, in_scope, part)
     kept |= {*in_scope} - {*removable}
     others = (rule for rule in present if rule not in kept)
     if extra := [rule for rule in others if is_undeclared(declared, part, "acls", rule, f"ACL {rule}")]:
@@ -69,25 +67,6 @@ def _without_team_acls(state: ApplyState, rules: list[Rule], part: KindPlan) -> 
             "no longer declare; revoke them with `logctl acl preset team --remove` or `logctl acl revoke`"
         )
     return [rule for rule in rules if rule not in spared]
-
-
-def _without_other_owners_acls(state: ApplyState, rules: list[Rule], part: KindPlan) -> list[Rule]:
-    """Leave out the ACLs that the last apply of another owner declared. That record can be outdated or forged, so
-    --delete names the ACLs, and --on-drift revert revokes them."""
-    applying, reverts = {owner.name for owner in state.declared.owners}, state.on_drift == OnDrift.REVERT
-    by_owners: dict[tuple[str, ...], list[Rule]] = {}
-    for rule in rules:
-        others = (owner for owner in recorded_owners(_applied(state, rule)) if owner not in applying)
-        by_owners.setdefault(tuple(sorted(map(prose, others))), []).append(rule)
-    own = by_owners.pop((), [])
-    for owners, theirs in by_owners.items() if state.delete else ():
-        subject = f"{counted(len(theirs), 'ACL')} that the last apply of owner {join_names(owners)} declared"
-        if reverts:
-            part.warnings.append(f"--delete revokes {subject}: {join_names(theirs)}")
-        else:
-            advice = "narrow `scope.acls`, or revoke with `logctl acl revoke` or --on-drift revert"
-            part.unverified.append(f"--delete keeps {subject}: {join_names(theirs)}; {advice}")
-    return rules if reverts else own
 
 
 # -- quotas ------------------------------------------------------------------------------------------------------------

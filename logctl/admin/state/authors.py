@@ -58,7 +58,9 @@ class Authors:
         """Return whether release 0.6.0 would protect the present value. A resource's creation counts only if that
         release has applied the owner's files, because otherwise the files are probably an edited export."""
         record = self.of(difference)
-        if record is None or record.is_of_state_files:
+        if record is None:
+            return self._is_unjournalled_hotfix(difference)
+        if record.is_of_state_files:
             return False
         field = "" if difference.field == EXISTENCE else difference.field
         if self._adoptions.get(f"{applied_name(difference.resource)}/{field}") == record.plan_id:
@@ -69,6 +71,14 @@ class Authors:
             or self._was_adopted
             or not (record.release or (exists and creation is record))
         )
+
+    def _is_unjournalled_hotfix(self, difference: Difference) -> bool:
+        """Return whether another tool has replaced a value that release 0.6.0 applied, or its restore set the value."""
+        if change := self._last_changes.get(difference[:2]):
+            return difference.owner in self._earlier_owners and not change[0].release and difference.field != EXISTENCE
+        creation, _ = self._last_changes.get((difference.resource, EXISTENCE), (None, None))
+        steps = creation.document["steps"] if creation and not creation.release else ()
+        return difference.field == "retention.ms" and any("restore" in step["action"] for step in steps)
 
     @cached_property
     def _earlier_owners(self) -> set[str]:

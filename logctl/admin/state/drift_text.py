@@ -11,10 +11,12 @@ from logctl.admin.changes.drift import EXISTENCE, Difference
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.wording import join_names
+from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL
 from logctl.admin.team.field_values import OPTIONAL, PRIVATE
 from logctl.common.errors import Declined
 
 _SHOWN: Final = 20
+_FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}
 _SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechanisms`"}
 
 
@@ -41,6 +43,11 @@ def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Conse
 
 def kept_warning(drift: Difference) -> Consequence:
     message, advice = f"drift is kept: {drift_sentence(drift)}", f"to adopt it, {_adoption(drift)}"
+    if drift.is_edited:
+        message, advice = (
+            f"{message}, and the file's edit is not applied",
+            f"{advice}; --on-drift revert applies the edit",
+        )
     return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
 
 
@@ -59,8 +66,8 @@ def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
     summary, sentences = f"nothing was changed, because {reason}", [*map(drift_sentence, drift)]
     error = Declined(
         f"{summary}: {join_names(sentences, _SHOWN)}",
-        "--on-drift keep applies only the files' edits, and prints the lines that adopt the drift; --on-drift revert "
-        "applies the files as they are",
+        "a new plan with --on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
+        "--on-drift revert applies the files as they are",
     )
     error.lines = (summary, *sentences)
     return error
@@ -87,8 +94,10 @@ def _adoption(drift: Difference) -> str:
             else f"copy its entry from `logctl state export` to a file of owner {drift.owner}"
         )
     if field == EXISTENCE:
-        return f"remove {'the ACL from ' if kind == 'acl' else ''}the entry at {where}"
+        return f"remove the entry at {where}" + (", or replace it with the ACLs that stay" if kind == "acl" else "")
     section = "the entry" if field in OPTIONAL else _SECTIONS.get(kind, "`config`")
+    if drift.owner in _FOREIGN_SETTINGS:
+        section = _FOREIGN_SETTINGS[drift.owner] if section == "`configs`" else "the matching field of `spec`"
     field = field.removeprefix(PRIVATE)
     if drift.present is None:
         return f"remove `{field}` from {section} at {where}"

@@ -172,6 +172,9 @@ class Declared(NamedTuple):
     spared: Mapping[tuple[str, str], str] = {}
     kept: frozenset[tuple[str, str]] = frozenset()
     """By kind and name, the undeclared resources that stay because they are drift."""
+    other_owners: Mapping[str, str] = {}
+    """By the name of their applied values, the resources that other owners last applied, with those owners."""
+    spares_others: bool = True
     kafka_users: Mapping[tuple[str, str], KafkaUser] = {}
     skipped: str = ""
     """A clause that says which parts of the input are not applied."""

@@ -17,6 +17,7 @@ from logctl.admin.state.drift_guard import file_sources, read_last_applied
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.kind_plan import empty_kind_plan
+from logctl.admin.state.owners import with_other_owners
 from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
@@ -96,12 +97,14 @@ class ApplyFiles(NamedTuple):
             state = state._replace(cleanup=leftover_settings(session, declared))
         if reads_journal or moves:
             state = state._replace(temporary=read_temporary_settings(session.cluster))
-        state = state._replace(services=self._services(session, declared))
-        if self.on_drift or not state.wants().needs_no_broker:
+        last = None
+        if self.on_drift or state.wants().topics != () or state.wants().resources:
             last = read_last_applied(session, file_sources(self.paths, declared.files, self.parameters), self.on_drift)
-            state = state._replace(last_applied=last, on_drift=self.on_drift)
-            if last and state.services and self.on_drift == OnDrift.KEEP:
-                state = state._replace(services=self._keeping_drift(session, declared, state.services, last))
+        declared = with_other_owners(declared, last, self.on_drift) if last else declared
+        services = self._services(session, declared)
+        if last and services and self.on_drift == OnDrift.KEEP:
+            services = self._keeping_drift(session, declared, services, last)
+        state = state._replace(declared=declared, services=services, last_applied=last, on_drift=self.on_drift)
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
 
     def _services(self, session: Session, declared: Declared) -> ServiceOperations | None:
@@ -122,7 +125,7 @@ class ApplyFiles(NamedTuple):
         self, session: Session, declared: Declared, operations: ServiceOperations, last: LastApplied
     ) -> ServiceOperations:
         """Return the operations that leave the services' drift. The services validate those operations anew."""
-        if not (drift := [*Comparison(last, operations.compared, {}, deletes=self.delete).drift()]):
+        if not (drift := [*Comparison(last, operations.compared, {}, deletes=self.delete).drift(with_added=True)]):
             return operations
         keeping = self._services(session, declaring_drift(declared, drift, operations.compared))
         return (keeping or ServiceOperations([], [], empty_kind_plan(), []))._replace(compared=operations.compared)

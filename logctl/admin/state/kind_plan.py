@@ -23,11 +23,13 @@ class KindPlan(NamedTuple):
     unverified: list[str]
     in_scope: list[tuple[str, Rule | str, str]]
     """The undeclared resources that --delete removes, each with its section and its owner."""
+    of_others: list[str]
+    """The undeclared resources in a scope that another owner has applied."""
     uncompared: Sequence[str] = ()
 
 
 def empty_kind_plan() -> KindPlan:
-    return KindPlan([], [], [], [], [], [], [])
+    return KindPlan([], [], [], [], [], [], [], [])
 
 
 def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | str, called: str) -> bool:
@@ -42,6 +44,10 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
                 f"state file with `owner: strimzi` and `scope.{kind}`"
             )
     claimants = [] if (noun_of(kind).lower(), str(thing)) in declared.kept else declared.claimants(kind, thing)
+    if claimants and (owners := declared.other_owners.get(f"{noun_of(kind).lower()}/{thing}")):
+        part.of_others.append(f"{called}, which the last apply of owner {owners} declared")
+        if declared.spares_others:
+            return False
     if len(claimants) > 1:
         part.refused.append(
             f"{called} matches `scope.{kind}` in the state files of two owners: {' and '.join(claimants)}; "

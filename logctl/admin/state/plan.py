@@ -31,10 +31,10 @@ from logctl.admin.journal.applied import applied_name
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
-from logctl.admin.state.acl_owners import with_acl_owners
 from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, resource_of, undeclared_resources
 from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
+from logctl.admin.state.owners import with_acl_owners
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
@@ -120,11 +120,12 @@ class ApplyState(NamedTuple):
                 (entry for part in parts for entry in part.in_scope), snapshot, self.temporary
             )
         comparison = Comparison(self.last_applied, resources, snapshot.types, deletes=self.delete)
-        drift, keeps = tuple(comparison.drift()), self.on_drift == OnDrift.KEEP
+        keeps = self.on_drift == OnDrift.KEEP
+        drift = tuple(comparison.drift(with_added=keeps))
         state = self._keeping(drift, resources) if keeps and drift else self
         plan = state._merged(parts if state is self else state._parts(snapshot), snapshot)
         if state is not self and not plan.steps:
-            plan = plan._replace(notes=("the state files have no edit to apply, and the drift is kept",))
+            plan = plan._replace(notes=("the cluster differs from the state files only by drift, which is kept",))
         owners = {owner.name for owner in self.declared.owners}
         declared = {resource_of(item.kind, str(item.wanted)) for item in self.declared.items}
         entries = [
@@ -135,15 +136,15 @@ class ApplyState(NamedTuple):
         forgotten = sorted(self.last_applied.entries.keys() & map(applied_name, deleted))
         deletable = acls.rules_seen(snapshot) if self.delete else ()
         entries = [*with_acl_owners(entries, self.declared, self.last_applied, deletable, forgotten)]
-        files = plan.state_files or StateFiles()
+        files, edits = plan.state_files or StateFiles(), tuple(comparison.edits())
         files = files._replace(
             applied=[entry._asdict() for entry in entries],
             forgotten=forgotten,
             on_drift=self.on_drift,
             drift=drift,
-            edits=tuple(comparison.edits()),
+            edits=edits,
             declared=declared,
-            consequences=(*self._first_apply(plan, owners - comparison.known_owners), *files.consequences),
+            consequences=(*self._first_apply(edits, comparison.known_owners), *files.consequences),
         )
         return plan._replace(state_files=files)
 
@@ -156,14 +157,15 @@ class ApplyState(NamedTuple):
             declared=declared, moves=self.moves._replace(factors=factors) if self.moves and factors else None
         )
 
-    def _first_apply(self, plan: Plan, new_owners: set[str]) -> tuple[Consequence, ...]:
+    def _first_apply(self, edits: Sequence[Difference], known_owners: set[str]) -> tuple[Consequence, ...]:
         """Warn if the operator relies on applied values that are not there, as in a job without a shared journal."""
-        if not (new_owners and plan.steps and self.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)):
+        new_owners = {edit.owner for edit in edits if edit.present is not None} - known_owners
+        if not (new_owners and self.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)):
             return ()
         message = (
             f"no earlier apply of owner {join_names(sorted(new_owners))} is recorded, so each difference is an edit"
         )
-        return (warning("first-apply", message, "other machines see the applied values after `logctl audit share`"),)
+        return (warning("first-apply", message, "check that the plan replaces no hotfix"),)
 
     def _parts(self, snapshot: Snapshot) -> list[KindPlan]:
         of_services = [] if self.services is None else [self.services.part(snapshot)]
@@ -199,11 +201,15 @@ class ApplyState(NamedTuple):
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
         unverified = [sentence for part in parts for sentence in part.unverified]
         unverified += _uncompared_settings(self.declared, snapshot) if self.delete else ()
+        of_others = [thing for part in parts for thing in part.of_others if self.delete]
+        spared = of_others if self.declared.spares_others else []
+        unverified += (f"--delete keeps {thing}; narrow the scope, or add --on-drift revert" for thing in spared)
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
         whole = merge_plans(title, plans)
         note = _unchanged_note(undeclared, unverified)
         leftovers = [f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared]
         remarks = [warning("undeclared", sentence)._replace(urgency=Urgency.LAST) for sentence in leftovers]
+        remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others if not spared)
         if names := join_names(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
             if whole.steps or undeclared or unverified:
@@ -243,7 +249,7 @@ def _unchanged_note(undeclared: Sequence[str], unverified: Sequence[str]) -> str
     if undeclared:
         remarks.append(f"the cluster has {counted(len(undeclared), 'undeclared item')}, which only --delete removes")
     if unverified:
-        remarks.append("the declarations hold, except for those that logctl could not compare or apply")
+        remarks.append("the declarations hold, apart from what was left out")
     return "; ".join(remarks) or _MATCHES
 
 

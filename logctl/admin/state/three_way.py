@@ -58,11 +58,13 @@ class Comparison:
             )
         }
 
-    def drift(self) -> Iterator[Difference]:
-        """Yield the drift that the apply would revert, with the authors that the journal has."""
+    def drift(self, *, with_added: bool = False) -> Iterator[Difference]:
+        """Yield the drift that the apply would revert, with the authors that the journal has. `with_added`: also
+        the added fields, which only --delete would remove."""
         for compared in self._resources:
             for entry in self._drift.get(compared.resource, {}).values():
-                if entry.declared is not None or self._deletes:
+                if entry.declared is not None or self._deletes or with_added:
+                    entry = entry._replace(is_edited=self._is_edited(compared, entry))
                     record = self._author(entry)
                     if record and not record.is_of_state_files:
                         entry = entry._replace(author=Author(record.plan_id, record.by, record.at, record.login))
@@ -80,6 +82,11 @@ class Comparison:
             for entry in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
                 if entry.declared is not None or self._deletes:
                     yield compared.shown(entry)
+
+    def _is_edited(self, compared: Compared, difference: Difference) -> bool:
+        entry, field = self._entry(compared), difference.field
+        declared = stored_value(field, difference.declared)
+        return bool(entry and entry.declared and not is_same(field, declared, entry.values.get(field), self._types))
 
     def _author(self, difference: Difference) -> JournalledPlan | None:
         return self._authors.of(difference) if self._authors else None

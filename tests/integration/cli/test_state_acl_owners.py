@@ -70,9 +70,9 @@ def test_only_an_explicit_revert_revokes_the_acls_of_an_owner_without_a_scope(si
     site.write("orders", [], consumer("orders"))
     site.write("platform", ["*"])
     site.apply("orders")
-    assert "keeps 3 ACLs" in site.apply("platform").err
+    assert site.apply("platform").err.count("--delete keeps ACL") == 3
     assert site.resources() == {"orders", "ledger"}
-    assert "revokes 3 ACLs" in site.apply("platform", "--on-drift", "revert").err
+    assert site.apply("platform", "--on-drift", "revert").err.count("--delete deletes ACL") == 3
     assert site.resources() == set()
 
 

@@ -295,3 +295,21 @@ def test_only_decisions_are_warnings_and_the_worst_is_first(bob, job, monkeypatc
     bob("topic", "create", "w.stray")
     warnings = re.findall("warning: (.*)", state(job, "w.own", "1d", **sections).err)
     assert ["deletes records" in text for text in warnings] == [True, False]
+
+
+def test_delete_spares_a_topic_that_has_moved_to_another_owner(job):
+    state(job, "m.moved", "3d")
+    state(job, "m.moved", "3d", owner="heir")
+    words, scope = ("apply", "--delete", "-y"), {"topics": ["m.*"]}
+    assert "owner heir" in state(job, "m.own", "3d", *words, scope=scope).err
+    assert "m.moved" in job("topic", "list").out
+    assert "owner heir" in state(job, "m.own", "3d", *words, "--on-drift", "revert", scope=scope).err
+    assert "m.moved" not in job("topic", "list").out
+
+
+def test_keep_names_an_added_setting_and_the_edit_that_it_leaves_out(bob, job):
+    words = "apply", "--on-drift", "keep", "-y"
+    assert "warning" not in state(job, "both", "3d", *words, owner="new").err
+    bob("config", "set", "--topic", "both", "retention.ms=10d", "max.message.bytes=2000000", "-y")
+    kept = state(job, "both", "20d", *words, owner="new").err
+    assert (kept.count("edit is not applied"), "write `max.message.bytes: 2000000`" in kept) == (1, True)

@@ -44,7 +44,8 @@ def test_every_example(judge, operators):
 
 
 def test_a_refused_revert_changes_nothing(judge, operators):
-    """The file lacks the retention of 30 days with which topic orders was created."""
+    for line in ("state apply state.yaml", "config set --topic orders retention.ms=60d"):
+        assert operators[1].run(f"{line} -y").code == 0
     assert judge.preview(operators[0], "state apply state.yaml --delete") is None
 
 

@@ -1,4 +1,4 @@
-"""Records every owner that declares an ACL, so that one owner's --delete can spare the ACLs of another owner.
+"""Records every owner of a resource, so that one owner's --delete can spare the resources of another owner.
 
 An ACL has no value that two owners could disagree about, and so is the only resource that several owners may declare.
 Its one entry of applied values names the first owner, and the others in `other_owners`.
@@ -10,10 +10,11 @@ import os
 from collections.abc import Collection, Iterable, Iterator
 
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.drift import EXISTENCE
+from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied, applied_name
 from logctl.admin.journal.shapes import prose
+from logctl.admin.listings.wording import join_names
 from logctl.admin.state.files import Declared
 from logctl.admin.state.three_way import LastApplied
 
@@ -66,3 +67,12 @@ def with_acl_owners(
             new = new._replace(source=owners.pop(first), other_owners=owners)
         if not old or new != old._replace(at="") or (name in changed and (new.unconfirmed or name in last.unshared)):
             yield new
+
+
+def with_other_owners(declared: Declared, last: LastApplied, on_drift: str | None) -> Declared:
+    """Return the declarations with the resources that other owners last applied. That record can be outdated or forged,
+    so --delete names such resources, and deletes them with --on-drift revert."""
+    applying = {owner.name for owner in declared.owners}
+    others = {name: recorded_owners(entry).keys() - applying for name, entry in last.entries.items()}
+    names = {name: join_names(sorted(map(prose, owners))) for name, owners in others.items() if owners}
+    return declared._replace(other_owners=names, spares_others=on_drift != OnDrift.REVERT)
