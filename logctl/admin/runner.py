@@ -338,7 +338,12 @@ def resume_plan(
     """
     plan = with_saved_deletions(plan, session)._replace(stored_in="file")
     snapshot = observe(session, plan.wants)
-    return _assessed(_remaining_run(session, plan, snapshot, source, origin, done), plan.wants, snapshot)
+    run = _assessed(_remaining_run(session, plan, snapshot, source, origin, done), plan.wants, snapshot)
+    is_unstarted = len(run.due_numbers) == len(plan.steps)
+    if is_unstarted and len((safe := with_safeguards(plan, session)).steps) > len(plan.steps):
+        snapshot = observe(session, safe.wants)  # a safeguard has become necessary since the plan was saved
+        return _assessed(_remaining_run(session, safe, snapshot, source, origin, ()), safe.wants, snapshot)
+    return run
 
 
 def _remaining_run(
