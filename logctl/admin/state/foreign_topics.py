@@ -5,17 +5,21 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from decimal import Decimal
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
+from logctl.admin.acls.kept_access import planned_rules
 from logctl.admin.acls.rules import Rule
+from logctl.admin.changes.consequence import Consequence, Urgency, warning
 from logctl.admin.changes.documents import Value, read_documents
+from logctl.admin.changes.operation import Plan
 from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import Quota
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
-from logctl.admin.state.strimzi_users import USERS_OPTION, KafkaUser, KafkaUsers, declared_access
+from logctl.admin.state.strimzi_users import USERS_OPTION, KafkaUser, KafkaUsers, declared_access, user_key
 from logctl.common.errors import UsageError
 from logctl.common.files.text import encoding_of
 
@@ -96,12 +100,13 @@ class ForeignTopics:
             return
         fields = resource.fields(resource.pairs(), required=("apiVersion", "kind"))
         kind, version = fields["kind"].text(), fields["apiVersion"].text()
-        if kind == "List" or kind in (f"{name}List" for name in self._kinds):
+        is_strimzi = version.startswith("kafka.strimzi.io/")
+        if kind == "List" or (kind in (f"{name}List" for name in self._kinds) and (is_strimzi or "/" not in version)):
             for entry in fields["items"].each() if "items" in fields else ():
                 yield from self._strimzi(entry)
-        elif kind in self._kinds and version.startswith("kafka.strimzi.io/"):
+        elif kind in self._kinds and is_strimzi:
             yield from self._kafka_user(resource) if kind == "KafkaUser" else [(self._kafka_topic(resource), resource)]
-        elif kind in ("KafkaUser", "KafkaUserList") and version.startswith("kafka.strimzi.io/"):
+        elif kind in ("KafkaUser", "KafkaUserList") and is_strimzi:
             self._has_unread_users = True
             self._omit(resource, f"{kind} of {version} is not applied: add {USERS_OPTION} for its ACLs and quotas")
         else:
@@ -187,6 +192,26 @@ def unread_users(files: Iterable[str]) -> KafkaUsers:
             raise UsageError(error.message, hint) from error
         users |= {key: user._replace(is_skipped=True) for key, user in reader.users.items()}
     return users
+
+
+def skipped_user_losses(plan: Plan, files: Iterable[str], remark: str) -> Iterator[Consequence]:
+    """Yield a warning if the plan deletes ACLs, quotas or passwords of KafkaUsers that were not read.
+    `remark`: the `ForeignTopics.remark` of the files."""
+    if USERS_OPTION not in remark:
+        return
+    deleted = [user_key("acls", rule) for rule in planned_rules(plan, "acl.revoke")]
+    for (kind, name), _, after in plan.changes:
+        if kind in ("quota", "user") and (after is None or None in after.get("limits", {}).values()):
+            deleted.append(user_key(f"{kind}s", name))
+    users: KafkaUsers = {}
+    with suppress(UsageError):  # without the option, an invalid KafkaUser does not stop the plan
+        users = unread_users(files)
+    names = sorted({users[key].name for key in deleted if key in users})
+    if names or (deleted and not users):
+        message = f"--delete {'deletes' if names else 'may delete'} ACLs, quotas or passwords of skipped KafkaUsers"
+        message += f": {', '.join(names)}" if names else ""
+        advice = f"add {USERS_OPTION} to keep what the KafkaUser documents declare"
+        yield warning("skipped-users-lose-access", message, advice, users=names)._replace(urgency=Urgency.FIRST)
 
 
 def file_matches(file: str, pattern: str) -> bool:

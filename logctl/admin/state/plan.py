@@ -33,6 +33,7 @@ from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
 from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, resource_of, undeclared_resources
 from logctl.admin.state.files import Declared
+from logctl.admin.state.foreign_topics import skipped_user_losses
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
 from logctl.admin.state.owners import with_acl_owners
 from logctl.admin.state.replication import FactorChanges
@@ -218,6 +219,7 @@ class ApplyState(NamedTuple):
             else:
                 note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
         if self.declared.skipped:
+            remarks += skipped_user_losses(whole, self.declared.files, self.declared.skipped)
             note = f"{note.replace(_MATCHES, 'no differences found')}; {self.declared.skipped}"
         return whole._replace(
             notes=() if whole.steps else (note,),
