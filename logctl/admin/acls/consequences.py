@@ -13,7 +13,7 @@ from logctl.admin.acls.access_changes import ACCESS, DELETE_RECORDS, AccessChang
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.explanations import AccessCase, explain
-from logctl.admin.acls.kept_access import left_open, overruled, planned_rules, requested_transition
+from logctl.admin.acls.kept_access import ROWS_SHOWN, left_open, overruled, planned_rules, requested_transition
 from logctl.admin.acls.principals import unknown_users
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
@@ -22,6 +22,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
+from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.admin.acls import needs_parsing, range_support
 from logctl.client.admin.cluster import cluster_operations
@@ -30,7 +31,6 @@ from logctl.client.names import or_near
 from logctl.common.errors import LogctlError
 from logctl.security.quotas import user_of
 
-_ROWS_SHOWN: Final = 8
 _LABELS: Final = {False: "Loses access", True: "Gains access"}
 _KINDS: Final = {False: "access-lost", True: "access-gained"}
 _DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletion"}
@@ -50,11 +50,14 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     if settings.doubt:
         is_certain = description_of(session.cluster, session.deadline).fact(Trait.ACLS_ALONE).obstacle
         yield (warning if is_certain or removed else note)("other-authorizer", settings.doubt)
-    yield from _own_losses(changes, operator, settings)
-    yield from access_rows(changes, topics)
-    yield from overruled(requested_transition(plan, present, settings))
+    limit = plan.list_limit(ROWS_SHOWN)
+    # A job often cannot read broker settings, and would get hypothetical warnings for each first or last ACL.
+    own = [change for change in changes if not (plan.state_files and _is_hypothetical(change))]
+    yield from _own_losses(own, operator, settings)
+    yield from access_rows(changes, topics, limit, warns_of_hypotheses=not plan.state_files)
+    yield from overruled(requested_transition(plan, present, settings), limit)
     yield from left_open(transition)
-    yield from kept_by_cluster(transition, operator)
+    yield from kept_by_cluster(transition, operator, limit)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
     yield from _unknown_resources(plan, session, transition.added, topics)
@@ -68,12 +71,13 @@ def check_access(plan: Plan, session: Session) -> Iterator[Remains]:
     added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
     present, settings, _ = _read_acls(session, added)
     requested = requested_transition(plan, present, settings)
-    kept = list(overruled(requested))
+    limit = plan.list_limit(ROWS_SHOWN)
+    kept = list(overruled(requested, limit))
     if added or removed:
         changed = requested_transition(plan._replace(aims={}), present, settings)
-        kept += [*left_open(changed), *kept_by_cluster(changed, _operator(session))]
+        kept += [*left_open(changed), *kept_by_cluster(changed, _operator(session), limit)]
     else:
-        kept += [*left_open(requested)] or kept_by_cluster(requested, _operator(session))
+        kept += [*left_open(requested)] or kept_by_cluster(requested, _operator(session), limit)
     yield from (Remains(entry) for entry in kept if entry.severity is Severity.WARNING)
 
 
@@ -92,7 +96,13 @@ def _read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], Aut
 # -- gains and losses --------------------------------------------------------------------------------------------------
 
 
-def access_rows(changes: Iterable[AccessChange], topics: Sequence[str] | None) -> Iterator[Consequence]:
+def access_rows(
+    changes: Iterable[AccessChange],
+    topics: Sequence[str] | None,
+    limit: int = ROWS_SHOWN,
+    *,
+    warns_of_hypotheses: bool = True,
+) -> Iterator[Consequence]:
     """Yield a row for each principal and set of operations; the last row of many holds all remaining changes.
     `topics`: the sorted names of the existing topics, if known."""
     rows: dict[bool, dict[object, list[AccessChange]]] = {False: {}, True: {}}
@@ -103,8 +113,10 @@ def access_rows(changes: Iterable[AccessChange], topics: Sequence[str] | None) -
         groups = sorted(by_key.values(), key=lambda group: (not _is_by_default(group[0]), group[0].principal != ANYONE))
         if not groups:
             yield _row(gained, "nobody", [])
-        yield from (_row(gained, _row_text(group, topics), group) for group in groups[:_ROWS_SHOWN])
-        if rest := [change for group in groups[_ROWS_SHOWN:] for change in group]:
+        for group in groups[:limit]:
+            row = _row(gained, _row_text(group, topics), group)
+            yield row if warns_of_hypotheses or not _is_hypothetical(group[0]) else row._replace(severity=Severity.NOTE)
+        if rest := [change for group in groups[limit:] for change in group]:
             principals = join_names(dict.fromkeys(change.principal for change in rest))
             yield _row(gained, f"{counted(len(rest), 'more change')} for {principals}; -o json lists all", rest)
 
@@ -118,6 +130,11 @@ def _row(gained: bool, message: str, changes: Sequence[AccessChange]) -> Consequ
 def _is_by_default(change: AccessChange) -> bool:
     """Return whether the change comes from a resource's first or last ACL, which no command states."""
     return None in change.before or None in change.after
+
+
+def _is_hypothetical(change: AccessChange) -> bool:
+    """Return whether the change depends on a hidden setting, and cannot lock administrators out of the cluster."""
+    return change.outcome.if_open is not None and change.resource_type != "cluster"
 
 
 def _document(change: AccessChange) -> dict[str, Any]:
@@ -218,7 +235,7 @@ def _reason_text(group: Sequence[AccessChange]) -> str:
     return f" (was {'denied' if gained else 'allowed'} by: {join_names(rules, 2)})" if rules else ""
 
 
-def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator[Consequence]:
+def kept_by_cluster(transition: AclTransition, operator: str | None, limit: int = ROWS_SHOWN) -> Iterator[Consequence]:
     """Yield the denials and revocations on topics that a right on the cluster defeats."""
     added, settings = set(transition.added), transition.settings
     defeated: dict[Rule | None, dict[Rule, tuple[str, ...]]] = {}
@@ -227,7 +244,7 @@ def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator
             for deciding, operations in transition.cluster_rights_after(rule):
                 if rule in added or deciding not in added:
                     defeated.setdefault(deciding, {})[rule] = operations
-    for deciding, rules in list(defeated.items())[:_ROWS_SHOWN]:
+    for deciding, rules in list(defeated.items())[:limit]:
         access = join_names(
             f"{rule.principal}: {', '.join(_operation_names('topic', operations))} on {rule.resource}"
             for rule, operations in rules.items()
@@ -244,7 +261,7 @@ def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator
             advice = f"to close the cluster to all other users: {command}"
         fields = {"acls": [*map(str, rules)], "decided_by": deciding and str(deciding)}
         yield Consequence("access-kept-by-cluster", severity, f"{access} stays allowed ({cause})", fields, advice)
-    if rest := [str(deciding) for deciding in list(defeated)[_ROWS_SHOWN:]]:
+    if rest := [str(deciding) for deciding in list(defeated)[limit:]]:
         message = f"creating or deleting these topics also stays allowed by {counted(len(rest), 'more cluster ACL')}"
         yield warning("more-access-kept-by-cluster", message, decided_by=rest)
 
@@ -322,6 +339,8 @@ def _unknown_resources(
     for kind in ("topic", "group"):
         named = {rule.resource_name for rule in added if (rule.resource_type, rule.pattern_type) == (kind, "literal")}
         named -= {"*", *(change.resource.name for change in plan.changes if change.resource.kind == kind)}
+        if kind == "topic":
+            named.difference_update(TEAM_TOPICS)  # created on first use
         existing = None if not named else topics if kind == "topic" else _names(session, kind)
         if existing is not None and (missing := sorted(named.difference(existing))):
             message = f"no {kind} {join_names(missing)} exists yet"

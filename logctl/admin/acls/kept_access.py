@@ -14,7 +14,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.listings.wording import counted, join_names
 from logctl.common.system import shell_words
 
-_SHOWN: Final = 8
+ROWS_SHOWN: Final = 8
 
 
 class _KeptAccess(NamedTuple):
@@ -39,7 +39,7 @@ def requested_transition(plan: Plan, present: Iterable[Rule], settings: Authoriz
     return AclTransition(sorted({*present, *revoked}.difference(granted)), granted, revoked, settings)
 
 
-def overruled(transition: AclTransition) -> Iterator[Consequence]:
+def overruled(transition: AclTransition, limit: int = ROWS_SHOWN) -> Iterator[Consequence]:
     """Yield the changed ACLs whose purpose another ACL, or super.users, defeats."""
     added, super_users = set(transition.added), transition.settings.super_users or ()
     kept: dict[tuple[str, str, bool], list[_KeptAccess]] = {}
@@ -62,8 +62,8 @@ def overruled(transition: AclTransition) -> Iterator[Consequence]:
         else:
             yield note("super-user", message, principal=principal)
     groups = list(kept.values())
-    yield from map(_kept_warning, groups[:_SHOWN])
-    if rest := list(dict.fromkeys(str(access.requested) for group in groups[_SHOWN:] for access in group)):
+    yield from map(_kept_warning, groups[:limit])
+    if rest := list(dict.fromkeys(str(access.requested) for group in groups[limit:] for access in group)):
         yield warning("more-acls-overruled", f"other ACLs overrule {counted(len(rest), 'more change')}", acls=rest)
 
 

@@ -7,6 +7,7 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import chain
 from types import MappingProxyType
@@ -139,6 +140,10 @@ class Plan(NamedTuple):
     effects: tuple[Effect, ...] = ()
     transitions: tuple[TopicTransition, ...] = ()
     """The assessment adds the effects and the topics' transitions, step by step. Neither is stored."""
+
+    def list_limit(self, usual: int) -> int:
+        """Return how many items of a list an estimate examines. A plan of state files is reviewed whole."""
+        return sys.maxsize if self.state_files else usual
 
     @property
     def unprompted_refusal(self) -> LogctlError | None:

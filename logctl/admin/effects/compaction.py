@@ -13,6 +13,7 @@ from logctl.admin.compaction.compaction import compaction_status
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.contexts.session import Session
+from logctl.admin.effects.topic_budget import estimated_in_time
 from logctl.admin.groups.unread_records import GroupPositions, groups_text
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
@@ -43,22 +44,28 @@ def compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequenc
     }
     if not (topics := [*triggered, *changed]):
         return
-    cluster, positions = session.cluster, GroupPositions(session, topics[:_TOPICS_ASSESSED])
-    metadata = cluster.refresh(session.deadline, topics[:_TOPICS_ASSESSED])
-    entities = [Entity("topic", topic) for topic in topics[:_TOPICS_ASSESSED]]
+    limit = plan.list_limit(_TOPICS_ASSESSED)
+    cluster, positions = session.cluster, GroupPositions(session, topics[:limit])
+    metadata = cluster.refresh(session.deadline, topics[:limit])
+    entities = [Entity("topic", topic) for topic in topics[:limit]]
     described = describe_each(cluster, entities, session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE]).answers
-    for topic in metadata.topics:
+    by_name = {topic.name: topic for topic in metadata.topics}
+
+    def estimate(batch: Sequence[str]) -> Iterator[Consequence]:
+        topic = by_name[batch[0]]
         configs = described.get(Entity("topic", topic.name), ())
         present = {config.name: config.value for config in configs if config.value is not None}
         settings = present | (changed[topic.name].after.settings if topic.name in changed else {})
         if not present or "compact" not in settings.get(_POLICY, ""):
-            continue
+            return
         partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]
         if topic.name in triggered or "compact" not in present.get(_POLICY, ""):
             yield from _removable(session, partitions)
             yield from _held(session, partitions, settings)
         yield from _missed_tombstones(session, partitions, settings, positions)
-    if rest := topics[_TOPICS_ASSESSED:]:
+
+    yield from estimated_in_time("the compaction", list(by_name), estimate, session.deadline)
+    if rest := topics[limit:]:
         yield unknown(f"the effect on the compaction of {join_names(rest)} was not estimated", topics=rest)
 
 

@@ -10,6 +10,7 @@ from logctl.admin.changes.consequence import Consequence, Severity, note, warnin
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.effects.retention import remote_only_text
+from logctl.admin.effects.topic_budget import estimated_in_time
 from logctl.admin.groups.streams_applications import ApplicationTopic, application_topics
 from logctl.admin.groups.topic_readers import TopicReader
 from logctl.admin.groups.unread_records import GroupPositions, reason_of
@@ -29,6 +30,7 @@ from logctl.client.producing.auto_created import creates_topics
 from logctl.common.errors import LogctlError
 
 _TOPICS_SHOWN: Final = 20
+_TOPICS_PER_BATCH: Final = 200
 _READERS_SHOWN: Final = 5
 _READERS_SHOWN_MIN: Final = 2
 _COMMITS_TIMEOUT_S: Final = 2.0
@@ -51,21 +53,26 @@ def deleted_topic_consequences(plan: Plan, session: Session) -> Iterator[Consequ
     resets_application = any(step.action.startswith("group.") for step in plan.steps)
     owners = {} if resets_application else application_topics(session.cluster, topics, session.deadline)
     topics.sort(key=lambda topic: (topic not in owners, not positions.members_by_group(topic)))
-    shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
-    sizes, spans = _sizes(session, shown), _held(session, shown)
+    limit = plan.list_limit(_TOPICS_SHOWN)
+    shown, rest = topics[:limit], topics[limit:]
     commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
-    readers_shown = max(_READERS_SHOWN_MIN, _READERS_SHOWN // len(shown))
-    for topic in shown:
-        yield _deleted_topic(
-            topic, *sizes[topic], spans.get(topic), positions, commits_ms, owners.get(topic), readers_shown
-        )
+    readers_shown = plan.list_limit(max(_READERS_SHOWN_MIN, _READERS_SHOWN // len(shown)))
+
+    def estimate(batch: Sequence[str]) -> Iterator[Consequence]:
+        sizes, spans = _sizes(session, batch), _held(session, batch)
+        for topic in batch:
+            yield _deleted_topic(
+                topic, *sizes[topic], spans.get(topic), positions, commits_ms, owners.get(topic), readers_shown
+            )
+        if not resets_application:
+            yield from _writers(session, {place: span for held in spans.values() for place, span in held.items()})
+
+    yield from estimated_in_time("the deletion", shown, estimate, session.deadline, _TOPICS_PER_BATCH)
     if rest:
         read = [topic for topic in rest if positions.members_by_group(topic)]
         count = f"{'at least ' if positions.doubt else ''}{len(read):,}"
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {count} of them read by consumer groups"
         yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
-    if not resets_application:
-        yield from _writers(session, {place: span for of_topic in spans.values() for place, span in of_topic.items()})
 
 
 def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:

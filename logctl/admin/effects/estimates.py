@@ -16,6 +16,9 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
 _TIMEOUT_S: Final = 5.0
+_STATE_TIMEOUT_MAX_S: Final = 30.0
+_STATE_CHANGE_S: Final = 0.2
+"""The estimates for state files examine every change, so their time grows with the plan."""
 _LOSSES: Final = ("topic-deleted", "records-deleted", "records-compacted")
 
 
@@ -58,7 +61,8 @@ def _estimators(kind: str) -> list[Estimator]:
 
 
 def _estimated(estimate: Estimator, plan: Plan, session: Session) -> Iterator[Consequence]:
-    deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
+    extra_s = _STATE_CHANGE_S * len(plan.changes) if plan.state_files else 0.0
+    deadline = Deadline(min(_TIMEOUT_S + extra_s, _STATE_TIMEOUT_MAX_S), whole=session.deadline)
     try:
         yield from estimate(plan, session._replace(deadline=deadline))
     except LogctlError as error:

@@ -45,7 +45,12 @@ def default_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the value that a setting inherits, where the plan overrides that value or returns to it."""
     names: dict[Entity, list[str]] = {}
     for resource, before, after in plan.changes:
-        if resource.kind in ("topic", "broker") and before and after and len(names) < _ENTITIES_ASSESSED:
+        if (
+            resource.kind in ("topic", "broker")
+            and before
+            and after
+            and len(names) < plan.list_limit(_ENTITIES_ASSESSED)
+        ):
             old, new = before.get("configs", {}), after.get("configs", {})
             if crossing := [name for name, value in new.items() if (value is None) != (old.get(name) is None)]:
                 names[Entity(*resource)] = crossing

@@ -53,6 +53,9 @@ def _declared(values: _NewValues, session: Session) -> Iterator[Consequence]:
             subjects.append(str(resource) if EXISTENCE in fields else f"{join_names(fields)} of {resource}")
             files.append(f"{entry.owner} ({entry.file})" if entry.file else entry.owner)
             declared.append({**resource._asdict(), "fields": fields, "owner": entry.owner, "file": entry.file})
+            for owner in entry.other_owners:
+                files.append(owner)
+                declared.append({**resource._asdict(), "fields": fields, "owner": owner, "file": ""})
     if files := [*dict.fromkeys(files)]:
         whose = "files of owners" if files[1:] else "file of owner"
         message = f"the state {whose} {join_names(files)} must follow this change of {join_names(subjects)}"

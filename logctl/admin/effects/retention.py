@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import is_true
@@ -27,6 +27,7 @@ from logctl.admin.configs.losses import (
     retention_warnings,
 )
 from logctl.admin.contexts.session import Session
+from logctl.admin.effects.topic_budget import estimated_in_time
 from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
@@ -68,17 +69,21 @@ def retention_consequences(plan: Plan, session: Session) -> Iterator[Consequence
     wanted = _new_limits((transition for transition in plan.transitions if transition.after.name in losing), "")
     if not (topics := sorted(wanted, key=lambda topic: topic.startswith("__"))):
         return
-    consequences, positions = [], GroupPositions(session, topics[:_TOPICS_ASSESSED])
+    limit = plan.list_limit(_TOPICS_ASSESSED)
+    positions = GroupPositions(session, topics[:limit])
+
+    def estimate(batch: Sequence[str]) -> Iterator[Consequence]:
+        [topic] = batch
+        try:
+            yield deletion_by_limits(session, topic, wanted[topic], positions)
+        except LogctlError as error:
+            yield unknown(f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})")
+
     with one_reading(session.cluster):
         connect_ahead(session.cluster)
-        for topic in topics[:_TOPICS_ASSESSED]:
-            try:
-                consequences.append(deletion_by_limits(session, topic, wanted[topic], positions))
-            except LogctlError as error:
-                message = f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})"
-                consequences.append(unknown(message))
+        consequences = list(estimated_in_time("the new retention", topics[:limit], estimate, session.deadline))
     yield from consequences
-    if rest := topics[_TOPICS_ASSESSED:]:
+    if rest := topics[limit:]:
         yield unknown(f"what the new retention deletes of {join_names(rest)} was not estimated", topics=rest)
 
 

@@ -30,7 +30,10 @@ class Owners(NamedTuple):
         entry = newest_entries(self.find(name)).get(name)
         if entry is None or not (entry.declared and entry.owner):
             return None
-        return entry._replace(owner=prose(entry.owner[:_NAME_LENGTH]), file=entry.file[:_NAME_LENGTH])
+        others = {prose(owner[:_NAME_LENGTH]): source for owner, source in entry.other_owners.items()}
+        return entry._replace(
+            other_owners=others, owner=prose(entry.owner[:_NAME_LENGTH]), file=entry.file[:_NAME_LENGTH]
+        )
 
 
 def read_owners(session: Session, limit: Deadline | None = None) -> Owners:

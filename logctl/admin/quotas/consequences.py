@@ -28,6 +28,7 @@ from logctl.admin.quotas.quotas import (
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 
 _SHOWN: Final = 5
+_ABSENCES_SHOWN: Final = 3
 _NOUNS: Final = {USER: "user", CLIENT_ID: "client id", IP: "IP address"}
 
 _Changes = dict[Subject, dict[str, float | None]]
@@ -43,29 +44,28 @@ def quota_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from (_of_all_producers(subject) for subject in limited if _limits_all_producers(subject, changed[subject]))
     check = QuotaCheck(session, changed, quotas)
     yield from check.obstacles.values()
-    shown = list(changed)[:_SHOWN]
+    shown = list(changed)[: plan.list_limit(_SHOWN)]
     is_alone = len(changed) == 1 and not plan.state_files
     for subject in shown:
         rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=is_alone)
         yield from (row for row in rows if row.fields.get("limit") not in check.ineffective(subject))
-    if rest := [str(subject) for subject in list(changed)[_SHOWN:]]:
+    if rest := [str(subject) for subject in list(changed)[len(shown) :]]:
         names = join_names(map(with_letters, rest))
         yield note("more-quotas-changed", f"the plan also changes the quotas of {names}", entities=rest)
     users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
     yield from unknown_users(plan, session, users)
-    traffic = _declared_traffic(check, list(changed)) if plan.state_files else check.traffic(shown)
-    yield from chain(check.stopped_consumers(), traffic, check.absences(changed))
+    traffic = _declared_traffic(check, shown) if plan.state_files else check.traffic(shown)
+    yield from chain(check.stopped_consumers(), traffic, check.absences(changed)[: plan.list_limit(_ABSENCES_SHOWN)])
 
 
 def _declared_traffic(check: QuotaCheck, subjects: list[Subject]) -> Iterator[Consequence]:
     """Yield the traffic rows for state files. Their command states no quota, so each slowed client is a warning."""
-    unshown = set(map(str, subjects[_SHOWN:]))
     for row in check.traffic(subjects):
         entity = row.fields.get("entity")
         named = row._replace(message=f"{entity}: {row.message}") if entity and row.label else row
         if row.kind == "quota-slows":
             yield named._replace(severity=Severity.WARNING)
-        elif entity not in unshown:
+        else:
             yield named
 
 
@@ -76,7 +76,7 @@ def check_quotas(plan: Plan, session: Session) -> Iterator[Remains]:
         return
     check = QuotaCheck(session, asked, _quotas_after(asked, session))
     yield from map(Remains, check.obstacles.values())
-    absences = check.absences(_changes(plan) if plan.state_files else asked)
+    absences = check.absences(_changes(plan) if plan.state_files else asked)[: plan.list_limit(_ABSENCES_SHOWN)]
     previewed = {entry.kind for entry in plan.consequences or ()}
     for entry in (entry for entry in chain(check.stopped_consumers(), absences) if entry.kind not in previewed):
         if entry.severity is Severity.WARNING:

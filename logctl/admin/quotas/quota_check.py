@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Final
 
 from logctl.admin.acls.access_settings import QuotaSettings, read_quota_settings
 from logctl.admin.changes.consequence import Consequence
@@ -16,8 +15,6 @@ from logctl.admin.topics.byte_rates import write_rates
 from logctl.admin.topics.recent_batches import largest_batches
 from logctl.client.admin.clients import ClientFilter
 from logctl.client.description import Trait, has_trait
-
-_ABSENCES_SHOWN: Final = 3
 
 
 class QuotaCheck:
@@ -80,10 +77,10 @@ class QuotaCheck:
                     seen.fetched[broker, place[0]] = seen.fetched.get((broker, place[0]), 0.0) + rates[place]
 
     def absences(self, subjects: Collection[Subject]) -> list[Consequence]:
-        """Return a note for the first few of these subjects that no present client matches."""
+        """Return a note for each of these subjects that no present client matches."""
         due = (subject for subject in self._limits if subject in subjects and subject not in self.obstacles)
         absences = map(self._reach.absence, due)
-        return [absence for absence in absences if absence][:_ABSENCES_SHOWN]
+        return [absence for absence in absences if absence]
 
     def stopped_consumers(self) -> Iterator[Consequence]:
         """Yield the consumers that a large batch would stop."""

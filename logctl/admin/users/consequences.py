@@ -53,9 +53,10 @@ def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
                 own for own in belongings[principal] if (own.noun.lower(), own.name) not in declared
             ]
     named = [name for name in (*deleted, *created) if belongings.get(f"User:{name}")]
-    for name in named[:_USERS_SHOWN]:
+    limit = plan.list_limit(_USERS_SHOWN)
+    for name in named[:limit]:
         yield _of_user(name, belongings[f"User:{name}"], is_deleted=name in deleted)
-    if rest := named[_USERS_SHOWN:]:
+    if rest := named[limit:]:
         yield warning(
             "more-user-leftovers", f"ACLs, quotas or tokens also name the users {join_names(rest)}", users=rest
         )

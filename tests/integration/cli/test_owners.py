@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+from collections import Counter
 from unittest import mock
 
 import pytest
@@ -231,3 +232,25 @@ def test_without_sharing_and_then_without_the_cluster(tmp_path):
     plan = shown(alone)
     assert (plan["state"], plan["changed_since"]) == ("done", None)
     assert plan["comparison_error"]
+
+
+def test_a_revocation_names_every_owner_of_the_acl(bob):
+    acl = "{principal: 'User:both', operation: [read], resource_type: topic, resource_name: both}"
+    for owner in ("first", "second"):
+        apply(bob, f"{{owner: {owner}, acls: [{acl}]}}")
+    [warning] = consequences(bob, "acl revoke --principal User:both --operation read --topic both")
+    assert all(owner in warning["message"] for owner in ("first", "second"))
+
+
+def test_a_state_plan_examines_every_change(bob):
+    names = [f"many-{number}" for number in range(28)]
+    state = {"owner": "many", "scope": {"topics": ["many-*"]}, "topics": [{"name": name} for name in names]}
+    apply(bob, json.dumps(state))
+    read = {"operation": ["read"], "resource_type": "topic", "resource_name": "orders"}
+    state["topics"] = [{"name": name, "configs": {"retention.ms": "1h"}} for name in names[:7]]
+    state["acls"] = [{"principal": f"User:{name}", **read} for name in names]
+    state["quotas"] = [{"user": name, "limits": {"request_percentage": 50}} for name in names]
+    (path := bob.home / "shop.yaml").write_text(json.dumps(state))
+    kinds = Counter(row["kind"] for row in bob.json("state", "apply", path, "--delete", "--dry-run")["consequences"])
+    wanted = {"topic-deleted": 21, "records-deleted": 7, "access-gained": 28, "quota-scope": 28}
+    assert {kind: kinds[kind] for kind in wanted} == wanted

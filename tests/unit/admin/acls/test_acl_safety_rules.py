@@ -23,7 +23,7 @@ from logctl.admin.acls.rules import (
     producer_rules,
     rule_of,
 )
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -233,7 +233,7 @@ def test_another_authorizer_is_a_doubt(monkeypatch, name, is_doubted):
 def assess(monkeypatch):
     """Return the consequences by kind, and the kinds that the check after the change reports."""
 
-    def assess(kept, added, removed, settings, operator="User:ann", rights=0):
+    def assess(kept, added, removed, settings, operator="User:ann", rights=0, files=None):
         calls = fix_results(
             monkeypatch,
             consequences,
@@ -246,7 +246,7 @@ def assess(monkeypatch):
             range_support=Mock(matched=False),
         )
         session = offline_session(client=Mock(is_anonymous=False, principal=operator))
-        plan = Plan("", steps=(acls.granting(rules(added)), *acls.revoking(rules(removed)).steps))
+        plan = Plan("", steps=(acls.granting(rules(added)), *acls.revoking(rules(removed)).steps), state_files=files)
         found = {entry.kind: entry for entry in consequences.acl_consequences(plan, session)}
         calls.list_rules.return_value = rules(kept) + rules(added)
         return found, [event.consequence.kind for event in consequences.check_access(plan, session)]
@@ -326,3 +326,15 @@ def test_a_preview_names_other_authorizers_hidden_super_users_and_unknown_topics
     found, _ = assess("", "allow bob read pya", "allow bob read pay", {"doubt": "roles", "super_users": None})
     assert (found["other-authorizer"].severity.name, found["unknown-resource"].fields["names"]) == ("WARNING", ["pya"])
     assert any(entry.fields.get("setting") == SUPER_USERS for entry in found.values())
+
+
+@pytest.mark.parametrize(
+    ("added", "removed", "warned"), [("allow bob read pay", "", []), ("", "allow bob read pay", ["access-open"])]
+)
+def test_state_files_get_at_most_one_warning_about_a_hidden_default(assess, added, removed, warned):
+    found, _ = assess("", added, removed, HIDDEN_DEFAULT, files=StateFiles())
+    assert [kind for kind, entry in found.items() if entry.severity] == warned
+
+
+def test_a_missing_team_topic_is_not_taken_for_a_misspelling(assess):
+    assert "unknown-resource" not in assess("", "allow bob read _logctl_rules", "", {})[0]
