@@ -254,3 +254,10 @@ def test_a_state_plan_examines_every_change(bob):
     kinds = Counter(row["kind"] for row in bob.json("state", "apply", path, "--delete", "--dry-run")["consequences"])
     wanted = {"topic-deleted": 21, "records-deleted": 7, "access-gained": 28, "quota-scope": 28}
     assert {kind: kinds[kind] for kind in wanted} == wanted
+
+
+def test_drift_from_a_state_file_is_no_reverted_direct_change(bob):
+    apply(bob, "{owner: drifting, topics: [{name: drifting}]}")
+    apply(bob, "{owner: drifting, topics: [{name: drifting, configs: {retention.ms: 30d}}]}")
+    reconcile(bob, "drifting", "86400000")
+    assert not consequences(bob, "config set --topic drifting retention.ms=30d", "reverted-before")

@@ -176,7 +176,7 @@ def test_a_plan_reads_the_journal_only_if_a_setting_may_be_temporary(team, state
 
     monkeypatch.setattr("logctl.admin.state.unfinished_signs._PATIENCE_S", 60)
     places, refresh = [], DocumentTable.refresh
-    monkeypatch.setattr(DocumentTable, "refresh", lambda table, to: places.append(table.place) or refresh(table, to))
+    monkeypatch.setattr(DocumentTable, "refresh", lambda table, *to: places.append(table.place) or refresh(table, *to))
     text = "owner: quiet\ntopics:\n- {name: shop.quiet, replication_factor: 1, configs: {retention.ms: 1d}}\n"
     state_file.write_text(text)
     team.job("topics-job")
