@@ -66,19 +66,18 @@ class Authors:
         if self._adoptions.get(f"{applied_name(difference.resource)}/{field}") == record.plan_id:
             return False
         creation, exists = self._last_changes.get((difference.resource, EXISTENCE), (None, None))
-        return (
-            difference.owner in self._earlier_owners
-            or self._was_adopted
-            or not (record.release or (exists and creation is record))
-        )
+        return self._was_applied_earlier(difference) or not (record.release or (exists and creation is record))
 
     def _is_unjournalled_hotfix(self, difference: Difference) -> bool:
         """Return whether another tool has replaced a value that release 0.6.0 applied, or its restore set the value."""
         if change := self._last_changes.get(difference[:2]):
-            return difference.owner in self._earlier_owners and not change[0].release and difference.field != EXISTENCE
+            return self._was_applied_earlier(difference) and not change[0].release and difference.field != EXISTENCE
         creation, _ = self._last_changes.get((difference.resource, EXISTENCE), (None, None))
         steps = creation.document["steps"] if creation and not creation.release else ()
         return difference.field == "retention.ms" and any("restore" in step["action"] for step in steps)
+
+    def _was_applied_earlier(self, difference: Difference) -> bool:
+        return difference.owner in self._earlier_owners or self._was_adopted
 
     @cached_property
     def _earlier_owners(self) -> set[str]:

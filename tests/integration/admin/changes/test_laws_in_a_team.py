@@ -45,7 +45,7 @@ def test_every_example(judge, operators):
 
 def test_a_refused_revert_changes_nothing(judge, operators):
     for line in ("state apply state.yaml", "config set --topic orders retention.ms=60d"):
-        assert operators[1].run(f"{line} -y").code == 0
+        judge.apply(operators[1], line, judge.preview(operators[1], line))
     assert judge.preview(operators[0], "state apply state.yaml --delete") is None
 
 
