@@ -78,8 +78,9 @@ def _state_files(node: _Node) -> StateFiles:
 
 
 def state_file_owners(title: str) -> list[str]:
-    """Return the owners if a stored plan is a plan of state files. Only the stored title shows that."""
-    return title.removeprefix(STATE_FILES_TITLE).split(" and owner ") if title.startswith(STATE_FILES_TITLE) else []
+    """Return the names of the owners in the title of a state plan; nothing for another plan."""
+    lead = f"{STATE_FILES_TITLE}owner "
+    return title.removeprefix(lead).split(" and owner ") if title.startswith(lead) else []
 
 
 def _own_warnings(plan: _Node) -> tuple[str, ...]:

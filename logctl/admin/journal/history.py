@@ -103,7 +103,7 @@ class JournalledPlan:
             first = sentences[0] if len(sentences[0]) <= _STEPS_WIDTH else f"{sentences[0][:_STEPS_WIDTH]}..."
             work = join_names([first, *sentences[1:]], 1)
         owners = state_file_owners(self.title)
-        return f"{work} (state files of {owners[0] if len(owners) == 1 else f'{len(owners)} owners'})"
+        return f"{work} (state files of {f'owner {owners[0]}' if len(owners) == 1 else f'{len(owners)} owners'})"
 
     @property
     def is_of_state_files(self) -> bool:

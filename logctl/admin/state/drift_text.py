@@ -46,7 +46,7 @@ def kept_warning(drift: Difference) -> Consequence:
     if drift.is_edited:
         message, advice = (
             f"{message}, and the file's edit is not applied",
-            f"{advice}; --on-drift revert applies the edit",
+            f"{advice}; or set the file's value directly",
         )
     return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
 

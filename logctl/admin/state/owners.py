@@ -1,7 +1,7 @@
 """Records every owner of a resource, so that one owner's --delete can spare the resources of another owner.
 
-An ACL has no value that two owners could disagree about, and so is the only resource that several owners may declare.
-Its one entry of applied values names the first owner, and the others in `other_owners`.
+Several owners may declare one ACL, and a topic that moves to another owner stands in two files for a while. The
+resource's one entry of applied values names the first owner, and the others in `other_owners`.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied, applied_name
 from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import join_names
+from logctl.admin.state.compared import resource_of
 from logctl.admin.state.files import Declared
 from logctl.admin.state.three_way import LastApplied
 
@@ -29,41 +30,44 @@ def recorded_owners(entry: Applied | None) -> dict[str, str]:
     return {entry.owner: entry.source, **entry.other_owners} if entry and entry.owner and entry.declared else {}
 
 
-def with_acl_owners(
+def with_all_owners(
     entries: Iterable[Applied],
     declared: Declared,
     last: LastApplied,
     deletable: Iterable[Rule],
     deleted: Collection[str],
 ) -> Iterator[Applied]:
-    """Yield the entries that an apply stores, with all owners of each ACL.
+    """Yield the entries that an apply stores, with all owners of each resource.
 
     `deletable`: the existing ACLs, with --delete; an owner then gives up those in its scope that it does not declare,
     whichever file declared them. `deleted`: the entries that the apply removes."""
     changed = {entry.name: entry for entry in entries}
     files: dict[str, dict[str, str]] = {}
-    for item in (*declared.of("acls"), *declared.repeated_acls):
-        files.setdefault(entry_name(item.wanted), {})[item.owner] = item.entry.file
+    for item in (*declared.items, *declared.repeated_acls):
+        files.setdefault(applied_name(resource_of(item.kind, str(item.wanted))), {})[item.owner] = item.entry.file
     applying, sources = {owner.name for owner in declared.owners}, set(last.sources.values())
     rules, deleted = {entry_name(rule): rule for rule in deletable}, set(deleted)
     for name, entry in {**last.entries, **changed}.items():
         old, declaring = last.entries.get(name), files.get(name, {})
         earlier = recorded_owners(old)
-        if len(earlier | declaring) < 2 or not name.startswith(entry_name("")) or name in deleted:
+        if len(earlier | declaring) < 2 or name in deleted:
             if name in changed:
                 yield entry
             continue
         claimants = set(declared.claimants("acls", rules[name]) if name in rules else ())
+        is_acl = name.startswith(entry_name(""))
+        renamed = () if is_acl else {last.sources.get(file) for file in declaring.values()}
         owners = {
             owner: source
             for owner, source in earlier.items()
-            if owner in declaring or owner not in applying or not (source in sources or owner in claimants)
+            if owner in declaring
+            or not ((source in sources or owner in claimants) if owner in applying else source in renamed)
         }
         owners |= {owner: last.sources.get(file, "") for owner, file in declaring.items()}
         new = entry._replace(declared=[], other_owners={}, at="")
-        if first := next(iter(owners), None):
+        if first := next(iter(owners if is_acl else declaring or owners), None):
             file = declaring.get(first, old.file if old and old.owner == first else "")
-            new = new._replace(declared=[EXISTENCE], owner=first, file=prose(os.path.basename(file)))
+            new = new._replace(declared=entry.declared or [EXISTENCE], owner=first, file=prose(os.path.basename(file)))
             new = new._replace(source=owners.pop(first), other_owners=owners)
         if not old or new != old._replace(at="") or (name in changed and (new.unconfirmed or name in last.unshared)):
             yield new

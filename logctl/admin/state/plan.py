@@ -35,7 +35,7 @@ from logctl.admin.state.compared import Compared, compared_resources, declaring_
 from logctl.admin.state.files import Declared
 from logctl.admin.state.foreign_topics import skipped_user_losses
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
-from logctl.admin.state.owners import with_acl_owners
+from logctl.admin.state.owners import with_all_owners
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
@@ -136,7 +136,7 @@ class ApplyState(NamedTuple):
         deleted = {compared.resource for compared in resources if not compared.item} - state.declared.kept
         forgotten = sorted(self.last_applied.entries.keys() & map(applied_name, deleted))
         deletable = acls.rules_seen(snapshot) if self.delete else ()
-        entries = [*with_acl_owners(entries, self.declared, self.last_applied, deletable, forgotten)]
+        entries = [*with_all_owners(entries, self.declared, self.last_applied, deletable, forgotten)]
         files, edits = plan.state_files or StateFiles(), tuple(comparison.edits())
         files = files._replace(
             applied=[entry._asdict() for entry in entries],

@@ -7,6 +7,7 @@ import os
 import re
 
 import pytest
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from support.clusters.local_cluster import several_up
 from support.drift_story import DriftStory
 from support.killed_commands import KillableCommands
@@ -300,6 +301,7 @@ def test_only_decisions_are_warnings_and_the_worst_is_first(bob, job, monkeypatc
 def test_delete_spares_a_topic_that_has_moved_to_another_owner(job):
     state(job, "m.moved", "3d")
     state(job, "m.moved", "3d", owner="heir")
+    state(job, "m.moved", "3d")
     words, scope = ("apply", "--delete", "-y"), {"topics": ["m.*"]}
     assert "owner heir" in state(job, "m.own", "3d", *words, scope=scope).err
     assert "m.moved" in job("topic", "list").out
@@ -313,3 +315,16 @@ def test_keep_names_an_added_setting_and_the_edit_that_it_leaves_out(bob, job):
     bob("config", "set", "--topic", "both", "retention.ms=10d", "max.message.bytes=2000000", "-y")
     kept = state(job, "both", "20d", *words, owner="new").err
     assert (kept.count("edit is not applied"), "write `max.message.bytes: 2000000`" in kept) == (1, True)
+
+
+def test_another_tools_hotfix_of_a_topic_that_an_earlier_release_created_is_drift(job, address, monkeypatch):
+    with monkeypatch.context() as earlier:
+        earlier.setattr("logctl.admin.journal.journal.__version__", "")
+        earlier.setattr("logctl.admin.state.imports.read_last_applied", lambda *_: None)
+        state(job, "upgraded", "3d", owner="early")
+    assert "0 drifts" in state(job, "upgraded", "2d", "plan", owner="early").out
+    entry = ConfigEntry("retention.ms", "-1", incremental_operation=AlterConfigOpType.SET)
+    topic = ConfigResource("topic", "upgraded", incremental_configs=[entry])
+    admin = AdminClient({"bootstrap.servers": address})
+    admin.incremental_alter_configs([topic])[topic].result()
+    state(job, "upgraded", "3d", owner="early", code=5)
