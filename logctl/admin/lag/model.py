@@ -6,12 +6,13 @@ The model sends no request and reads no clock, so the same samples always give t
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
-from logctl.admin.lag.history import GroupHistory
-from logctl.admin.lag.rules import GroupRules, LagLimits
+from logctl.admin.lag.evidence import LagEvidence
+from logctl.admin.lag.judge import LagLimits, judge_partitions
+from logctl.admin.lag.samples import add_sample
 from logctl.admin.lag.share_verdict import ShareHistory
 from logctl.admin.lag.trend import HISTORY_S
 from logctl.admin.lag.verdict import LagVerdict, judge_group
@@ -20,6 +21,10 @@ from logctl.client.admin.group_kinds import SHARE
 
 if TYPE_CHECKING:
     from logctl.admin.lag.quotas import ReachedQuota
+
+
+_IDLE: Final = ("ok", "the group has read all records", 0.0, 0.0)
+"""The verdict and rates of an idle group, which most groups of a shared cluster are at any time."""
 
 
 class JudgedGroup(NamedTuple):
@@ -40,8 +45,10 @@ class LagModel:
         self.limits = limits or LagLimits()
         self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
         self._looks = self.now_ms = 0
-        self.histories: dict[str, GroupHistory] = {}
-        self._idle: dict[str, JudgedGroup] = {}
+        self.evidence: dict[str, LagEvidence] = {}
+        self.unread: set[str] = set()
+        """The groups with evidence that the latest sample lacks."""
+        self._latest: dict[str, JudgedGroup] = {}
         self.allowed_delays: Mapping[str, float] = {}
         """In seconds, as operators have declared them for groups."""
 
@@ -50,43 +57,38 @@ class LagModel:
         For a group that the sample lacks, the time until its next sample counts at most in part."""
         self.now_ms, self._looks = now_ms, self._looks + 1
         self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
-        absent, self.histories = self.histories, {}
+        absent, self.evidence = self.evidence, {}
         for lag in lags:
             if lag.group.kind != SHARE:
                 name = lag.group.name
-                history = self.histories[name] = absent.pop(name) if name in absent else GroupHistory(lag)
-                history.add(at_s, lag)
-        for name, history in absent.items():
-            if at_s - history.samples[-1].at_s < HISTORY_S:
-                history.is_interrupted, self.histories[name] = True, history
-        idle = (name for name in self._idle if name in self.histories and self.histories[name].is_idle)
-        self._idle = {name: self._idle[name] for name in idle}
+                evidence = self.evidence[name] = absent.pop(name, None) or LagEvidence(lag, at_s)
+                add_sample(evidence, at_s, now_ms, lag, follows_gap=name in self.unread)
+        self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < HISTORY_S}
+        self.evidence |= {name: absent[name] for name in self.unread}
+        self._latest = {name: self._latest[name] for name in self._latest.keys() & self.evidence}
 
     def has_rates(self, lags: Sequence[GroupLag]) -> bool:
         """Return whether any of these groups has more than its first sample."""
-        histories = (self.histories.get(lag.group.name) for lag in lags)
-        return any(len(history.samples) > 1 if history else self._looks > 1 for history in histories)
+        records = (self.evidence.get(lag.group.name) for lag in lags)
+        return any(len(evidence.samples) > 1 if evidence else self._looks > 1 for evidence in records)
 
     def has_unread(self, lag: GroupLag) -> bool:
         """Return whether the group is known to have unread records, also in a partition without a commit."""
-        history = self.histories.get(lag.group.name)
-        return bool(history.standstills if history else lag.total)
+        evidence = self.evidence.get(lag.group.name)
+        return bool(evidence.standstills if evidence else lag.total)
 
     def kept_up(self, lag: GroupLag) -> bool:
         """Return whether the group had no backlog when it was last judged."""
-        history = self.histories.get(lag.group.name)
-        return history.kept_up if history else not lag.total
+        judged = self._latest.get(lag.group.name)
+        return (judged.verdict.word, judged.verdict.progress) == ("ok", None) if judged else not lag.total
 
     def judge(self, lag: GroupLag, is_batch_job: bool = False, is_watcher: bool = False) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample. `is_batch_job`: the operator has declared the group's
         times without members as usual. `is_watcher`: further samples will follow."""
-        name = lag.group.name
-        history = self.histories.get(name)
-        if not (history and history.is_idle):
-            return self._judged(lag, is_batch_job, is_watcher)
-        if name not in self._idle:
-            self._idle[name] = self._judged(lag, is_batch_job, is_watcher)
-        return self._idle[name]
+        judged = self._latest.get(lag.group.name)
+        if not (judged and judged.verdict[:4] == _IDLE and judged.found == lag):
+            judged = self._latest[lag.group.name] = self._judged(lag, is_batch_job, is_watcher)
+        return judged
 
     def _judged(self, lag: GroupLag, is_batch_job: bool, is_watcher: bool) -> JudgedGroup:
         if is_unready(lag.group):
@@ -94,9 +96,11 @@ class LagModel:
         if lag.group.kind == SHARE:
             verdicts = self._shares.judge(lag)
         else:
-            history = self.histories[lag.group.name]
-            lag, verdicts = history.lag, tuple(GroupRules(history, self.limits, self.now_ms, is_watcher).verdicts())
-            history.kept_up = all(verdict.word == "ok" and not verdict.progress for verdict in verdicts)
+            evidence = self.evidence[lag.group.name]
+            lag, verdicts = evidence.lag, judge_partitions(evidence, self.limits, is_watcher)
+            words = zip(evidence.timeline.places, verdicts, strict=True)
+            slow = {place: verdict.word for place, verdict in words if verdict.word in ("behind", "falling-behind")}
+            evidence.slow = evidence.slow | slow if evidence.gap_s == evidence.samples[-1].at_s else slow
         if is_batch_job and not lag.group.members:
             verdicts = tuple(map(_between_runs, verdicts))
         if allowed_s := self.allowed_delays.get(lag.group.name):

@@ -11,11 +11,11 @@ from logctl.admin.groups.lag_ages import AgedLags, TimeLagReader
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
 from logctl.admin.groups.lag_reading import lag_of_groups, times_for, with_transactions
 from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.lag.judge import LagLimits
+from logctl.admin.lag.late_groups import PastReader
 from logctl.admin.lag.model import JudgedGroup, LagModel
-from logctl.admin.lag.past import complete_histories
 from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.lag.quotas import QuotaTracker, under_quota
-from logctl.admin.lag.rules import LagLimits
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
@@ -46,7 +46,7 @@ class LagMonitor:
         self.read_meanwhile: Callable[[Cluster, Sequence[GroupLag], Deadline], None] = lambda *_: None
         """A caller's read that needs only the offsets of a sample. It runs together with the fetches of records."""
         self._quotas, self._has_quotas = QuotaTracker(), False
-        self._next_probe_s = 0.0
+        self._pasts, self._next_probe_s = PastReader(), 0.0
 
     def look(
         self,
@@ -64,10 +64,9 @@ class LagMonitor:
             at_s, wall_ms = self._clock(), now_ms()
             lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
             limit = deadline if times is AgePrecision.EXACT else deadline.at_most(deadline.left_s / 3)
-            aged, ahead, _ = together(
+            aged, _ = together(
                 cluster,
                 lambda: self.read_ages(cluster, lags, limit, times, of_faults=of_faults),
-                lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(lags),
                 lambda: self.read_meanwhile(cluster, lags, deadline),
             )
             lags = aged.lags
@@ -79,7 +78,7 @@ class LagMonitor:
         if times is AgePrecision.EXACT and not of_faults:
             sample.failures.update(aged.failures)
         self.add(lags, at_s, wall_ms)
-        self.probe(lags, ClusterProbes(cluster, deadline, ahead))
+        self.probe(lags, ClusterProbes(cluster, deadline))
         return sample._replace(groups=lags)
 
     def read_ages(
@@ -92,7 +91,7 @@ class LagMonitor:
         of_faults: bool = False,
     ) -> AgedLags:
         """Return a new sample with its ages. The options are those of `look`."""
-        timelines = {name: history.timeline for name, history in self._model.histories.items()}
+        timelines = {name: evidence.timeline for name, evidence in self._model.evidence.items()}
         healthy = {lag.group.name for lag in lags if of_faults and not self._has_quotas and self._model.kept_up(lag)}
         return self._ages.read(cluster, lags, deadline, times_for(self._wanted, times), timelines, healthy)
 
@@ -108,18 +107,22 @@ class LagMonitor:
     def probe(self, lags: Sequence[GroupLag], probes: ClusterProbes) -> None:
         """Read what explains the lag in the latest sample. A group's earlier commits are read once."""
         at_s = self._clock()
-        complete_histories(self._model, probes, at_s)
+        model = self._model
+        model.allowed_delays = probes.allowed_delays()
+        self._pasts.complete(
+            {name: model.evidence[name] for name in model.evidence.keys() - model.unread}, probes, at_s
+        )
         running = [lag for lag in lags if lag.group.members and self._model.has_unread(lag)]
         if self._model.has_rates(running) and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
             self._has_quotas, self._next_probe_s = bool(quotas), at_s + min(_PROBE_EVERY_S, self.looks)
             limited = [self._model.judge(lag) for lag in under_quota(running, quotas)]
-            self._quotas.add(at_s, limited, self._model.histories, quotas, probes)
+            self._quotas.add(at_s, limited, self._model.evidence, quotas, probes)
 
     @property
     def has_unread_past(self) -> bool:
         """Return whether the last attempt to read a group's earlier commits has failed."""
-        return any(history.retry_s > self._clock() for history in self._model.histories.values())
+        return bool(self._pasts.retries_s)
 
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""

@@ -1,92 +1,138 @@
-"""Adds to the histories of lagging groups what their samples do not show: the past, and faults of the cluster.
+"""Adds what the cluster has kept of a group's past to the group's evidence.
 
-Every lagging group gets its commit interval from a short read of the offsets topic. Only a group whose unread records
-are not new costs more: searches for its earlier end offsets and, on a busy cluster, a longer read.
+Commits and members come from the offsets topic, with the broker's times. Earlier end offsets come from the timestamps
+of records, which producers may set at will. Those ends therefore prove a standstill only in a partition that grew
+again and again after the last commit; any other standstill is only suspected until a sample confirms it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
+import math
+from array import array
+from collections.abc import Mapping, Sequence
+from itertools import groupby, pairwise
+from operator import attrgetter
+from typing import Final, NamedTuple
 
-from logctl.admin.groups.commit_pattern import PAST_S
-from logctl.admin.lag.history import GroupHistory
-from logctl.admin.lag.model import LagModel
-from logctl.admin.lag.probes import ClusterProbes
+from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, pattern_of
+from logctl.admin.lag.evidence import LagEvidence, Membership, Rewind, Standstill, Wait
+from logctl.admin.lag.trend import latest_until
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
+from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline, offset_array
+from logctl.client.positions import TopicPartition
 
-if TYPE_CHECKING:
-    from logctl.admin.timeline.group_log import GroupLog
-
-_NEW_S: Final = 25.0
-_RETRY_S: Final = 60.0
-
-
-def complete_histories(model: LagModel, probes: ClusterProbes, at_s: float) -> None:
-    """Read the past of each lagging group once, and the faults of the cluster that may hold a group up. A group that
-    has been watched for a while takes only its habits from the past."""
-    histories, model.allowed_delays = model.histories, probes.allowed_delays()
-    due = {name: history for name, history in histories.items() if history.retry_s <= at_s and _lacks_past(history)}
-    suspects = {name: history for name, history in due.items() if _is_suspect(history, model.now_ms)}
-    logs = _read_patterns(suspects | {name: due[name] for name in due if not due[name].habits.pattern}, probes, at_s)
-    rebuilt = _rebuilt({name: suspects[name] for name in suspects if name in logs}, logs, model, probes)
-    standing = {name for name, history in histories.items() if history.may_wait_for_cluster}
-    standing.update(name for name, history in rebuilt.items() if history.has_standing_consumer)
-    outages = probes.outages(standing) if standing else {}
-    for name, history in rebuilt.items():
-        if len(histories[name].samples) == 1 and name not in outages:
-            histories[name] = history
-        else:
-            histories[name].habits, histories[name].has_past = history.habits, True
-    for name, history in histories.items():
-        history.outage = outages.get(name)
+_JOIN_S: Final = 10.0
+"""A new member may skip the records of this time, before it has looked up the end."""
+_WRITES_NEEDED: Final = 3
+_RECENT_S: Final = 180.0
+_MARKERS: Final = 2
 
 
-def _lacks_past(history: GroupHistory) -> bool:
-    return not (history.has_past or history.is_interrupted) and bool(history.standstills or history.unstarted)
+class GroupPast(NamedTuple):
+    """`ends`: of each partition at the ascending `times_ms`. `is_cut_off`: the log lacks older commits that were
+    wanted."""
+
+    log: GroupLog
+    times_ms: Sequence[int]
+    ends: Mapping[TopicPartition, Sequence[int]]
+    is_cut_off: bool = False
 
 
-def _is_suspect(history: GroupHistory, now_ms: int) -> bool:
-    """Return whether the group has unread records that are not new, and has been watched for less than `PAST_S`."""
-    if history.samples[-1].at_s - history.watched_since_s >= PAST_S:
-        return False
-    if len(history.samples) > 1:
-        return history.has_backlog
-    rows = (entry for entry in history.lag.partitions if entry.lag)
-    is_old = any(not entry.member or now_ms - (entry.oldest_ms or 0) > _NEW_S * 1000 for entry in rows)
-    return is_old or bool(history.unstarted)
+def add_commits(evidence: LagEvidence, log: GroupLog) -> None:
+    """Add when and how often the group commits."""
+    evidence.pattern = pattern_of(log)
+    newest = (commit for commits in log.commits.values() for commit in commits[-1:])
+    evidence.committed_s = max((evidence.time_s(commit.at_ms) for commit in newest), default=evidence.committed_s)
 
 
-def _read_patterns(histories: Mapping[str, GroupHistory], probes: ClusterProbes, at_s: float) -> dict[str, GroupLog]:
-    """Give these histories their commit patterns, and return the logs that could be read."""
-    if not histories:
-        return {}
-    from logctl.admin.groups.commit_pattern import pattern_of
+def add_past(evidence: LagEvidence, past: GroupPast) -> None:
+    """Add the time before the first sample."""
+    add_commits(evidence, past.log)
+    evidence.has_past = True
+    logged = [Membership(evidence.time_s(at_ms), members) for at_ms, members in past.log.changes]
+    evidence.rebalances_s.extend(two.at_s for one, two in pairwise(logged) if one.members & two.members)
+    known_s = evidence.time_s(max((from_ms for from_ms, _ in past.log.spans), default=evidence.now_ms))
+    known_s = max(known_s, evidence.samples[-1].at_s - PAST_S)
+    earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
+    merged = (earlier or [evidence.memberships[0]._replace(at_s=-math.inf)]) + evidence.memberships
+    evidence.memberships = [next(same) for _, same in groupby(merged, attrgetter("members"))]
+    timeline = Timeline()
+    timeline.places, timeline.samples = evidence.timeline.places, _earlier_samples(evidence, past) + evidence.samples
+    writes_s: set[float] = set()
+    for index in range(len(timeline.places)):
+        steps = pairwise(timeline.samples)
+        grown = [(one.at_s, two.at_s) for one, two in steps if UNKNOWN < one.ends[index] < two.ends[index]]
+        writes_s.update(until_s for _, until_s in grown)
+        moves = _add_waits(evidence, past.log, timeline, index, known_s)
+        _date_standstill(evidence, timeline, index, moves, grown, known_s, past)
+    if len(writes_s) >= _WRITES_NEEDED and evidence.watched_s - max(writes_s) <= _RECENT_S:
+        evidence.timeline = timeline  # otherwise the topics may get old timestamps, which would give wrong rates
 
-    logs = probes.recent_logs([history.lag.group for history in histories.values()])
-    for name, history in histories.items():
-        if name in logs:
-            history.habits.pattern = pattern_of(logs[name])
-        else:
-            history.retry_s = at_s + _RETRY_S
-    return logs
+
+def _earlier_samples(evidence: LagEvidence, past: GroupPast) -> list[OffsetSample]:
+    places, first, samples = evidence.timeline.places, evidence.samples[0], []
+    columns = [past.ends.get(place, [UNKNOWN] * len(past.times_ms)) for place in places]
+    for number, at_ms in enumerate(past.times_ms):
+        if (at_s := evidence.time_s(at_ms)) < first.at_s:
+            pairs = zip(places, first.committed, strict=True)
+            committed = offset_array([past.log.committed_at(place, at_ms, offset) for place, offset in pairs])
+            ends = array("q", map(min, (column[number] for column in columns), first.ends))
+            samples.append(OffsetSample(at_s, committed, ends, ends))
+    return samples
 
 
-def _rebuilt(
-    histories: Mapping[str, GroupHistory], logs: Mapping[str, GroupLog], model: LagModel, probes: ClusterProbes
-) -> dict[str, GroupHistory]:
-    """Return these histories as a watcher would have them. A retired group of quiet topics needs no longer read."""
-    if not histories:
-        return {}
-    from logctl.admin.lag.replay import GroupPast, replayed
+def _add_waits(
+    evidence: LagEvidence, log: GroupLog, timeline: Timeline, index: int, known_s: float
+) -> list[LoggedCommit]:
+    """Add a partition's waits and rewinds, and return the first commit of each of its positions."""
+    place, first = timeline.places[index], evidence.samples[0]
+    moves = [next(same) for _, same in groupby(log.commits.get(place, ()), attrgetter("offset"))]
+    while moves and moves[-1].offset != first.committed[index]:
+        moves.pop()  # committed after the first sample
+    from_s, offset = known_s, UNKNOWN
+    for at_ms, following in moves:
+        at_s = evidence.time_s(at_ms)
+        if following < offset:
+            evidence.add_rewind(place, Rewind(at_s, offset))
+        unread_s = max(from_s, timeline.reached_s(index, max(offset, 0)))
+        evidence.add_wait(place, Wait(at_s, at_s - unread_s, offset == UNKNOWN))
+        from_s, offset = at_s, following
+    return moves
 
-    times_ms, ends = probes.earlier_ends([history.lag for history in histories.values()], model.now_ms)
-    pasts = {name: GroupPast(logs[name], times_ms, ends, model.now_ms) for name in histories}
-    cut_short = [
-        history.lag.group
-        for name, history in histories.items()
-        if not (logs[name].spans and logs[name].spans[-1][0] <= times_ms[1])
-        and (history.lag.group.members or any(map(pasts[name].write_times_ms, history.lag.partitions)))
-    ]
-    for name, log in probes.earlier_logs(cut_short, times_ms).items() if cut_short else ():
-        pasts[name] = pasts[name]._replace(log=log)
-    return {name: replayed(history, pasts[name], model.limits.trend_s) for name, history in histories.items()}
+
+def _date_standstill(
+    evidence: LagEvidence,
+    timeline: Timeline,
+    index: int,
+    moves: Sequence[LoggedCommit],
+    grown: Sequence[tuple[float, float]],
+    known_s: float,
+    past: GroupPast,
+) -> None:
+    """Date the standstill of a position that no sample has seen moving. `grown`: the spans with new records."""
+    entry, place = evidence.lag.partitions[index], timeline.places[index]
+    if evidence.standstills.get(place, Standstill(0, 0)).step is not None:
+        return
+    moved_s = max((evidence.time_s(move.at_ms) for move in moves[-1:]), default=known_s)
+    if place in evidence.first_ends:
+        changes = past.log.changes[-1:] if past.log.commits else past.log.changes[:1]
+        moved_s = max([moved_s, *(evidence.time_s(change.at_ms) + _JOIN_S for change in changes)])
+        spans = [span for span in grown if span[0] >= moved_s]
+        if not spans:
+            return
+        evidence.first_ends[place] = latest_until(timeline.samples, spans[0][0]).ends[index]
+        since_s = spans[0][1]
+    elif entry.lag:
+        is_compacted = (entry.oldest_offset or 0) > entry.aged_offset + _MARKERS
+        since_s = min(timeline.samples[-1].at_s - timeline.age_s(index, entry.aged_offset), evidence.watched_s)
+        since_s = since_s if is_compacted or entry.oldest_ms is None else evidence.standstills[place].suspected_s
+        since_s = max(since_s, moved_s)
+    else:
+        return
+    later = [until_s for _, until_s in grown if until_s > since_s]
+    is_proved = len(later) >= _WRITES_NEEDED - 1 and later[-1] - later[0] >= PATIENCE_S / 2
+    is_proved |= evidence.watched_s - since_s < PATIENCE_S / 2
+    step = next((two.offset - one.offset for one, two in pairwise(moves[-2:])), None)
+    is_first_cycle = len(moves) == 1 and place in evidence.long_waits
+    lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
+    evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)

@@ -8,15 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.commit_pattern import PAST_S, present_logs, recent_logs
 from logctl.admin.groups.lag_figures import GroupLag
-from logctl.admin.groups.whole_topics import is_unstarted
 from logctl.admin.lag.declared import allowed_delays
+from logctl.admin.lag.past import GroupPast
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.positions import TopicPartition
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -29,27 +28,14 @@ if TYPE_CHECKING:
     from logctl.security.quotas import Names
 
 CONSUMER_RATE: Final = "consumer_byte_rate"
-_AGES_S: Final = (*range(PAST_S, 600, -40), *range(600, 180, -20), *range(180, 0, -10), 5)
-_EARLIER_BYTES: Final = 2 << 20
-"""Both are for each partition of the offsets topic."""
+_AGES_S: Final = (PAST_S, 980, 780, 620, 500, 400, 330, 270, 220, 180, 150, 120, 100, 80, 60, 45, 30, 20, 10)
+_PAST_BYTES: Final = 48 << 20
+"""For each partition of the offsets topic."""
 _TIMEOUT_S: Final = 5.0
 
 
-class EarlierEnds(NamedTuple):
-    times_ms: Sequence[int]
-    ends: dict[TopicPartition, list[int]]
-
-
-class ProbedAhead(NamedTuple):
-    """What was read before the model asked for it. `logs`: of the groups in `asked`."""
-
-    asked: frozenset[str]
-    logs: dict[str, GroupLog]
-    earlier: EarlierEnds
-
-
 def past_times_ms(present_ms: int) -> list[int]:
-    """Return the times at which the past of a group is rebuilt."""
+    """Return the times at which the earlier ends of a late group are searched."""
     return [present_ms - round(age_s * 1000) for age_s in _AGES_S]
 
 
@@ -61,10 +47,9 @@ class ClusterProbes:
         self,
         cluster: Cluster,
         deadline: Deadline,
-        ahead: ProbedAhead | None = None,
         delays_s: Mapping[str, float] | None = None,
     ) -> None:
-        self._cluster, self._ahead, self._delays_s = cluster, ahead, delays_s
+        self._cluster, self._delays_s = cluster, delays_s
         self.broker_count = len(cluster.brokers)
         self._limit = deadline.at_most(deadline.left_s * 0.75)
 
@@ -73,40 +58,24 @@ class ClusterProbes:
         """Return the time for one read, which leaves time for the next read if a broker does not answer."""
         return self._limit.at_most(min(_TIMEOUT_S, self._limit.left_s * 0.6))
 
-    def read_ahead(self, lags: Sequence[GroupLag]) -> ProbedAhead | None:
-        """In a reading without timeouts, read what a first sample needs whatever its ages are: the logs of lagging
-        groups, and the earlier ends of those without members."""
-        reading = self._cluster.reading
-        lagging = [lag for lag in lags if any(entry.lag or is_unstarted(entry) for entry in lag.partitions)]
-        if reading is None or reading.has_timeouts or not lagging:
-            return None
-        logs, earlier = together(
-            self._cluster,
-            lambda: self.recent_logs([lag.group for lag in lagging]),
-            lambda: self.earlier_ends([lag for lag in lagging if not lag.group.members], now_ms()),
-        )
-        asked = frozenset(logs if reading.has_timeouts else (lag.group.name for lag in lagging))
-        return ProbedAhead(asked, logs, earlier)
-
-    def recent_logs(self, groups: Collection[Group]) -> dict[str, GroupLog]:
-        """Return the groups' newest records in the offsets topic."""
-        ahead = self._ahead
-        if ahead and all(group.name in ahead.asked for group in groups):
-            return ahead.logs
-        return recent_logs(self._cluster, _member_ids(groups), self._deadline)
-
-    def earlier_logs(self, groups: Collection[Group], times_ms: Sequence[int]) -> dict[str, GroupLog]:
-        """Return more of the groups' records, at least those near some of these times."""
-        return present_logs(self._cluster, _member_ids(groups), times_ms, self._deadline, _EARLIER_BYTES)
-
-    def earlier_ends(self, lags: Sequence[GroupLag], present_ms: int) -> EarlierEnds:
-        """Return where the partitions of these groups ended at the times of the past."""
+    def pasts(
+        self, prompt: Sequence[GroupLag], late: Sequence[GroupLag]
+    ) -> tuple[dict[str, GroupLog], dict[str, GroupPast]]:
+        """Return the newest commits of the prompt groups, and the pasts of the late groups, if they can be read."""
         from logctl.admin.timeline.end_search import ends_at
 
-        times_ms, known = self._ahead.earlier if self._ahead else (past_times_ms(present_ms), {})
-        rows = (row for lag in lags for row in lag.partitions if row[:2] not in known)
-        edges = {row[:2]: (row.start or 0, row.end) for row in rows if row.end is not None}
-        return EarlierEnds(times_ms, known | ends_at(self._cluster, edges, times_ms, self._deadline))
+        cluster, times_ms = self._cluster, past_times_ms(now_ms())
+        edges = {row[:2]: (row.start or 0, row.end) for lag in late for row in lag.partitions if row.end is not None}
+        recent, logs, ends = together(
+            cluster,
+            lambda: recent_logs(cluster, _member_ids([lag.group for lag in prompt]), self._deadline),
+            lambda: present_logs(
+                cluster, _member_ids([lag.group for lag in late]), times_ms[:1], self._limit, _PAST_BYTES
+            ),
+            lambda: ends_at(cluster, edges, times_ms, self._deadline),
+        )
+        is_whole = {name: bool(log.spans) and log.spans[-1][0] <= times_ms[1] for name, log in logs.items()}
+        return recent, {name: GroupPast(log, times_ms, ends, not is_whole[name]) for name, log in logs.items()}
 
     def allowed_delays(self) -> Mapping[str, float]:
         return allowed_delays(self._cluster) if self._delays_s is None else self._delays_s

@@ -26,7 +26,7 @@ from logctl.admin.timeline.timeline import UNKNOWN
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag_figures import GroupLag
-    from logctl.admin.lag.history import GroupHistory
+    from logctl.admin.lag.evidence import LagEvidence
     from logctl.admin.quotas.explanations import AppliedLimit
     from logctl.admin.quotas.quotas import Quota, Subject
 
@@ -84,7 +84,7 @@ class QuotaTracker:
         self,
         at_s: float,
         groups: Sequence[JudgedGroup],
-        histories: Mapping[str, GroupHistory],
+        by_name: Mapping[str, LagEvidence],
         quotas: Sequence[Quota],
         probes: ClusterProbes,
     ) -> None:
@@ -99,7 +99,7 @@ class QuotaTracker:
             for findings in (self._reached, self._used_up, self._exceeded)
         )
         verdicts = {judged.found.group.name: judged.verdict for judged in groups}
-        for client_id, by_group in _traffic(groups, histories).items():
+        for client_id, by_group in _traffic(groups, by_name).items():
             from logctl.admin.quotas.explanations import names_of
 
             if not (limits := _limits(quotas, client_id)):
@@ -169,14 +169,12 @@ def _limits(quotas: Sequence[Quota], client_id: str) -> Sequence[AppliedLimit]:
     )
 
 
-def _traffic(
-    groups: Sequence[JudgedGroup], histories: Mapping[str, GroupHistory]
-) -> dict[str, dict[str, list[_Traffic]]]:
+def _traffic(groups: Sequence[JudgedGroup], by_name: Mapping[str, LagEvidence]) -> dict[str, dict[str, list[_Traffic]]]:
     """Return the traffic of each partition that lags or is being read, by client id and group."""
     traffic: dict[str, dict[str, list[_Traffic]]] = defaultdict(lambda: defaultdict(list))
     for lag, _, verdicts, *_ in groups:
-        history = histories.get(lag.group.name)
-        rates = _sustained_rates(history) if history else [verdict.commit_rate or 0.0 for verdict in verdicts]
+        evidence = by_name.get(lag.group.name)
+        rates = _sustained_rates(evidence) if evidence else [verdict.commit_rate or 0.0 for verdict in verdicts]
         sizes = {entry.topic: entry.record_bytes for entry in lag.partitions if entry.record_bytes}
         for entry, verdict, sustained in zip(lag.partitions, verdicts, rates, strict=True):
             if entry.member is not None and (entry.lag != 0 or sustained):
@@ -189,11 +187,11 @@ def _traffic(
     return traffic
 
 
-def _sustained_rates(history: GroupHistory) -> list[float]:
+def _sustained_rates(evidence: LagEvidence) -> list[float]:
     """Return the records a second that were committed in each partition within the patience, or else since just before
     the last commit: a large fetch explains a long pause."""
-    last = history.samples[-1]
-    earlier = [sample for sample in history.samples if sample.committed != last.committed]
+    last = evidence.samples[-1]
+    earlier = [sample for sample in evidence.samples if sample.committed != last.committed]
     first = latest_until(earlier or [last], last.at_s - PATIENCE_S)
     span_s = max(PATIENCE_S, last.at_s - first.at_s)
     pairs = zip(first.committed, last.committed, strict=True)

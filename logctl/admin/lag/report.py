@@ -10,10 +10,10 @@ from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
 from logctl.admin.groups.offset_expiry import ExpiryReader
 from logctl.admin.journal.team_topics import discover_ahead
 from logctl.admin.lag.alerts import Alerts, worst_first
+from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.monitor import LagMonitor
-from logctl.admin.lag.rules import LagLimits
 from logctl.admin.lag.sampling import BRIEF_S, sample_for, sample_until_judged
 from logctl.admin.lag.slow_brokers import BrokerWait
 from logctl.admin.lag.trend import TREND_S

@@ -27,6 +27,10 @@ class OffsetSample(NamedTuple):
     is_rebalancing: bool = False
 
 
+def offset_array(offsets: Sequence[int | None]) -> array[int]:
+    return array("q", [UNKNOWN if offset is None else offset for offset in offsets])
+
+
 class Timeline:
     """Samples in the order of their times, which are those of any one clock."""
 
@@ -57,6 +61,12 @@ class Timeline:
             return last.at_s - first.at_s
         grown = last.ends[index] - first.ends[index]
         return (last.at_s - first.at_s) * (last.ends[index] - offset) / grown if grown > 0 else math.inf
+
+    def reached_s(self, index: int, offset: int) -> float:
+        """Estimate when a partition got this offset, between two samples as if the partition had grown evenly."""
+        last = self.samples[-1]
+        arrival_s = self.arrival_s(index, offset, last.ends[index], last.at_s) if offset < last.ends[index] else None
+        return last.at_s - self.age_s(index, offset) if arrival_s is None else arrival_s
 
     def arrival_s(self, index: int, offset: int, end: int, at_s: float) -> float | None:
         """Estimate when a partition got this offset, from the ends before and after; None if no sample is that old.

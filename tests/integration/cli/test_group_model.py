@@ -28,7 +28,7 @@ def session(bootstrap):
 
 def resolve_the_last_moments(monkeypatch):
     """Let the past show what was written just after a member had joined."""
-    monkeypatch.setattr("logctl.admin.lag.replay._JOIN_MS", 0)
+    monkeypatch.setattr("logctl.admin.lag.past._JOIN_S", 0)
     monkeypatch.setattr("logctl.admin.lag.probes._AGES_S", [ms / 1000 for ms in range(10_000, 0, -2)])
 
 

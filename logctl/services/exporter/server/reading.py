@@ -221,9 +221,7 @@ class ClusterReader:
         self._groups.add(sample, at_s, now_ms())
         with suppress(LogctlError):  # as for a failure of a single probe
             self._group_worker.run(
-                lambda cluster, limit: self._groups.probe(
-                    sample, ClusterProbes(cluster, limit, None, reading.delays_s)
-                ),
+                lambda cluster, limit: self._groups.probe(sample, ClusterProbes(cluster, limit, reading.delays_s)),
                 deadline.left_s,
             )
         self._groups.batch_jobs = batch_jobs_in(reading.mutes)

@@ -17,6 +17,7 @@ from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.monitor import LagMonitor
+from logctl.admin.lag.past import GroupPast
 from logctl.admin.lag.probes import past_times_ms
 from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.admin.timeline.group_log import GroupLog
@@ -30,21 +31,19 @@ class SimulatedProbes(NamedTuple):
     may_read_commits: bool
     broker_count: int = 1
 
-    def recent_logs(self, groups):
-        app = self.app
-        return (
-            {GROUP: GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))])} if self.may_read_commits else {}
-        )
-
-    def earlier_ends(self, lags, present_ms):
-        app, times_ms = self.app, past_times_ms(present_ms)
+    def pasts(self, prompt, late):
+        if not self.may_read_commits:
+            return {}, {}
+        app, times_ms = self.app, past_times_ms(wall_ms(self.app.now_s))
+        log = GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))])
 
         def end_at(number, at_ms):
             position = bisect_right(app.arrivals[number], at_ms + app.event_age_s * 1000, key=wall_ms)
             return position * app.stride + app.has_markers
 
-        rows = [row for row in lags[0].partitions if row.end is not None]
-        return times_ms, {row[:2]: [min(row.end, end_at(row.partition, at_ms)) for at_ms in times_ms] for row in rows}
+        rows = [row for lag in late for row in lag.partitions if row.end is not None]
+        ends = {row[:2]: [min(row.end, end_at(row.partition, at_ms)) for at_ms in times_ms] for row in rows}
+        return {GROUP: log} if prompt else {}, {GROUP: GroupPast(log, times_ms, ends)} if late else {}
 
     def allowed_delays(self):
         return {}

@@ -3,9 +3,10 @@
 import pytest
 
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
-from logctl.admin.lag.history import GroupHistory
-from logctl.admin.lag.replay import GroupPast, replayed
-from logctl.admin.lag.rules import GroupRules, LagLimits
+from logctl.admin.lag.evidence import LagEvidence
+from logctl.admin.lag.judge import LagLimits, judge_partitions
+from logctl.admin.lag.past import GroupPast, add_past
+from logctl.admin.lag.samples import add_sample
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group
 
@@ -23,11 +24,12 @@ def first_verdict(ages_s):
         for place in commits
     )
     lag = GroupLag(Group("g", CLASSIC, "Empty", "consumer", "", NOWHERE, ()), tuple(rows))
-    present, times_ms = GroupHistory(lag), range(800_000, NOW_MS, 10_000)
-    present.add(NOW_MS / 1000, lag)
+    present, times_ms = LagEvidence(lag, NOW_MS / 1000), range(800_000, NOW_MS, 10_000)
+    add_sample(present, NOW_MS / 1000, NOW_MS, lag)
     ends = {place: [END * (at_ms > WRITTEN_MS) for at_ms in times_ms] for place in commits}
-    past = GroupPast(GroupLog(commits, [], [(0, NOW_MS)]), times_ms, ends, NOW_MS)
-    return GroupRules(replayed(present, past), LagLimits(), NOW_MS).verdicts()[0]
+    past = GroupPast(GroupLog(commits, [], [(0, NOW_MS)]), times_ms, ends)
+    add_past(present, past)
+    return judge_partitions(present, LagLimits())[0]
 
 
 @pytest.mark.parametrize(

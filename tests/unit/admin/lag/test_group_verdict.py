@@ -12,8 +12,8 @@ from unit.admin.lag.test_lag_model import READER, look
 
 from logctl.admin.groups.commit_pattern import CommitPattern
 from logctl.admin.groups.lag_figures import PartitionLag
+from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.model import LagModel
-from logctl.admin.lag.rules import LagLimits
 from logctl.admin.lag.verdict import SEVERITY, LagVerdict, judge_group
 
 
@@ -42,7 +42,7 @@ def verdicts(looks: list[LagSample], known: LagFacts, patience_s: float | None =
         entry = PartitionLag("t", 0, committed, -1, "", known.start, end, end and end + held_back, member)
         lag = look(entry._replace(read_all=known.read_all, waits_for=transaction), members=(READER,) * known.read)
         model.add(at_s, [lag])
-        model.histories["g"].habits.pattern = CommitPattern(1, known.commit_interval_s, False)
+        model.evidence["g"].pattern = CommitPattern(1, known.commit_interval_s, False)
         yield model.judge(lag).partitions[0]
 
 

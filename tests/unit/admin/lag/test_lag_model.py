@@ -11,9 +11,9 @@ from logctl.admin.groups.commit_pattern import pattern_of
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.lag_reading import with_losses_checked
 from logctl.admin.groups.stored_offsets import StoredOffset
+from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.listing import catch_up_text
 from logctl.admin.lag.model import LagModel
-from logctl.admin.lag.rules import LagLimits
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition

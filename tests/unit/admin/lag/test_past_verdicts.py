@@ -101,7 +101,7 @@ def test_the_pauses_of_endless_rebalances_are_not_taken_for_a_habit():
 
     watcher = Watcher(commits_between_rebalances, 0)
     watcher.play(10 * 48 + 35)
-    assert watcher.single_run().judged.verdict.word is None
+    assert watcher.single_run().warnings == ["Group app keeps rebalancing"]
 
 
 @pytest.mark.parametrize(("rebalances", "title"), [(False, "Group app is stalled"), (True, "Group app may be stalled")])

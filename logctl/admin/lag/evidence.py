@@ -1,0 +1,111 @@
+"""The record from which a consumer group is judged. `samples.py` and `past.py` fill the record with facts.
+
+All times in seconds are those of the samples' clock. A *consumer* is a member. All partitions without a member count as
+one more consumer, because a job may assign partitions to itself.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from logctl.admin.groups.commit_pattern import CommitPattern
+from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
+from logctl.admin.lag.trend import SlowWord
+from logctl.admin.timeline.timeline import OffsetSample, Timeline
+from logctl.client.positions import TopicPartition
+
+_LONG_WAIT_S: Final = 20.0
+_KEPT: Final = 5
+
+
+class Standstill(NamedTuple):
+    """A position that has not moved while records were unread, without the times of outages."""
+
+    since_s: float
+    """The position is proved to have stood since this time."""
+    suspected_s: float
+    """The position has stood since this time, unless its records arrived later than their timestamps say."""
+    step: int | None = None
+    """The offsets by which the position last moved; None if no move is known."""
+    lacks_rhythm: bool = False
+    """The earlier commits are too few for a rhythm, were compacted, or lie behind too many commits of other groups."""
+
+
+class Wait(NamedTuple):
+    """A standstill that a commit ended at `at_s`. `is_minimum`: the standstill began before the known past."""
+
+    at_s: float
+    seconds: float
+    is_minimum: bool = False
+
+
+class Rewind(NamedTuple):
+    at_s: float
+    from_offset: int
+
+
+class Membership(NamedTuple):
+    at_s: float
+    members: frozenset[str]
+
+
+@dataclass(slots=True)
+class LagEvidence:
+    """What is known of a group. `lag` is the latest sample, taken at `now_ms`; the first was taken at `watched_s`."""
+
+    lag: GroupLag
+    watched_s: float
+    now_ms: int = 0
+    timeline: Timeline = field(default_factory=Timeline)
+    standstills: dict[TopicPartition, Standstill] = field(default_factory=dict)
+    long_waits: dict[TopicPartition, list[Wait]] = field(default_factory=dict)
+    prompt: set[TopicPartition] = field(default_factory=set)
+    """The partitions that have had a short wait."""
+    waits_s: deque[float] = field(default_factory=lambda: deque(maxlen=16))
+    """For the latest samples with a commit, the shortest wait that the commit ended."""
+    moves_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * 2, maxlen=2))
+    """The last two samples in which a position without a member moved."""
+    rewinds: dict[TopicPartition, list[Rewind]] = field(default_factory=dict)
+    memberships: list[Membership] = field(default_factory=list)
+    rebalances_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * _KEPT, maxlen=_KEPT))
+    """The ends of the latest rebalances before the first sample."""
+    pattern: CommitPattern = field(default=CommitPattern(0, None, False))
+    has_past: bool = False
+    committed_s: float | None = None
+    """When the group last committed."""
+    first_ends: dict[TopicPartition, int] = field(default_factory=dict)
+    """The end of each partition without a commit when the partition first had a consumer."""
+    record_times: dict[TopicPartition, list[tuple[float, int]]] = field(default_factory=dict)
+    """The times of some recent moves of each position, with the timestamp of the next record."""
+    losses: dict[TopicPartition, tuple[float, int]] = field(default_factory=dict)
+    """When a member jumped over deleted records, and their number."""
+    slow: dict[TopicPartition, SlowWord] = field(default_factory=dict)
+    """The partitions whose consumer was too slow in the previous verdict."""
+    gap_s: float = -math.inf
+    """The end of the last time in which offsets could not be read or committed."""
+    outage: str | None = None
+    """Why the cluster itself now keeps the group from committing."""
+
+    @property
+    def samples(self) -> list[OffsetSample]:
+        return self.timeline.samples
+
+    def time_s(self, at_ms: float) -> float:
+        """Return a timestamp as a time of the samples' clock."""
+        return self.samples[-1].at_s - (self.now_ms - at_ms) / 1000
+
+    def add_wait(self, place: TopicPartition, wait: Wait) -> None:
+        if wait.seconds >= _LONG_WAIT_S:
+            self.long_waits[place] = sorted([*self.long_waits.get(place, ()), wait])[-_KEPT:]
+        elif not wait.is_minimum:
+            self.prompt.add(place)
+
+    def add_rewind(self, place: TopicPartition, rewind: Rewind) -> None:
+        self.rewinds[place] = sorted([*self.rewinds.get(place, ()), rewind])[-_KEPT:]
+
+
+def consumer_of(entry: PartitionLag) -> str | None:
+    return entry.member.member_id if entry.member else None

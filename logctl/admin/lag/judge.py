@@ -1,0 +1,486 @@
+"""Judges each partition of a consumer group by the group's evidence alone. The first rule that fits decides.
+
+    (none)          the end is unknown, or nothing was committed and no record is known to be unread
+    unsubscribed    records are unread, and the members subscribe to other topics only
+    expired         the position lies before the partition's start, or has lately jumped from there
+    out-of-range    the position lies behind the partition's end
+    ok              nothing is unread, apart from what the consumer always leaves uncommitted
+    stopped         no member owns the partition, and nothing commits
+    stalled         the position has stood still for the patience, or while its consumer read newer records elsewhere
+    rewinding       the position went back, and is still behind where it had been
+    ok              the partition's rhythm or the usual delay explains the lag (`habits.py`)
+    falling-behind  the lag of the partition's consumer keeps growing (`trend.py`); `behind` if it stays, or
+                    if the group spends most of its time in long rebalances
+    ok              the commit interval explains the lag, or the consumer catches up
+    (none)          the evidence does not suffice
+
+A partition that is ok is `blocked` instead, if an open transaction has held records back for long.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import cache, cached_property, lru_cache
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, PATIENCE_S, patience_for
+from logctl.admin.groups.lag_figures import PartitionLag
+from logctl.admin.lag import habits
+from logctl.admin.lag.evidence import LagEvidence, Membership, Standstill, consumer_of
+from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_points, pace_of
+from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, slow_word
+from logctl.admin.lag.verdict import MAX_POLL_S, SEVERITY, LagVerdict
+from logctl.admin.lag.words import Progress
+from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.wording import counted
+from logctl.admin.timeline.timeline import UNKNOWN
+from logctl.client.admin.group_kinds import classic_subscriptions, topics_read
+
+_OVERTAKEN_S: Final = 30.0
+_OVERTAKEN_SAMPLES: Final = 5
+_LATE: Final = 1.5
+"""How much longer than usual a pause may be."""
+_DISCOVERY_S: Final = 300.0
+"""How often jobs that assign partitions to themselves look for new partitions by default."""
+_REPEATS: Final = 3
+_REWIND_SHOWN_S: Final = 120.0
+_DOWNTIME_S: Final = 25.0
+"""A consumer that starts after this time without members gets the whole patience."""
+_RESTART_S: Final = 360.0
+"""How long a group in a crash loop may be without members. Kubernetes waits up to five minutes."""
+_RECOVERED_SHARE: Final = 0.7
+_CONSOLE_GROUP: Final = "console-consumer-"
+"""Without --group, Apache Kafka's console consumer has this prefix and never commits."""
+
+_ALL_READ: Final = LagVerdict("ok", "the group has read all records")
+_KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
+_REBALANCING: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
+_EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
+_NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset", progress="never-committed")
+_NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
+_SLOW_TEXTS: Final[dict[SlowWord, str]] = {
+    "falling-behind": "the consumer reads less than is written, and its lag of {} grows",
+    "behind": "the consumer is reading, but its lag of {} is not shrinking",
+}
+_STALL_TEXTS: Final[dict[Progress, str]] = {
+    "stuck-partition": ", while its consumer reads other partitions",
+    "restarting": ", while its consumer keeps restarting",
+    "rebalancing": ", while the group keeps rebalancing",
+}
+
+
+class LagLimits(NamedTuple):
+    """`patience_s`: the operator's, in place of what the commit interval gives. `trend_s`: as in `slow_word`."""
+
+    patience_s: float | None = None
+    trend_s: float = TREND_S
+
+
+class _Position(NamedTuple):
+    """A partition with unread records, by its `column` in the samples."""
+
+    column: int
+    entry: PartitionLag
+    still_s: float
+    """Without the time before its consumer started, or in which the consumer worked off another backlog."""
+    suspected_s: float
+    age_s: float
+    """How long the oldest unread record has waited, by the end offsets."""
+    rhythm_s: float
+    patience_s: float
+    overtaken: int = 0
+    """The samples in which the consumer committed newer records of other partitions."""
+    is_restarting: bool = False
+
+
+class _Topic:
+    """The habits of a group in one topic."""
+
+    def __init__(self, evidence: LagEvidence) -> None:
+        self._timeline, self.columns = evidence.timeline, list[int]()
+
+    @cached_property
+    def leftover(self) -> int:
+        return habits.leftover(self._timeline.samples, self.columns)
+
+    @cached_property
+    def delays_s(self) -> tuple[float, float]:
+        return habits.usual_delay_s(self.commits)
+
+    @cached_property
+    def commits(self) -> list[Commit]:
+        return list(commits_in(self._timeline, self.columns))
+
+
+def judge_partitions(evidence: LagEvidence, limits: LagLimits, is_watcher: bool = False) -> tuple[LagVerdict, ...]:
+    """Return the verdicts in the order of the partitions. `is_watcher`: further samples will follow."""
+    judge, by_consumer = _Judge(evidence, limits, is_watcher), defaultdict[str | None, list[int]](list)
+    for column, entry in enumerate(evidence.lag.partitions):
+        by_consumer[consumer_of(entry)].append(column)
+    verdicts = {column: verdict for columns in by_consumer.values() for column, verdict in judge.of_consumer(columns)}
+    return tuple(verdicts[column] for column in sorted(verdicts))
+
+
+class _Judge:
+    def __init__(self, evidence: LagEvidence, limits: LagLimits, is_watcher: bool) -> None:
+        self._evidence, self._limits, self._samples = evidence, limits, evidence.samples
+        self._group, self._rows, self._now_s = evidence.lag.group, evidence.lag.partitions, evidence.samples[-1].at_s
+        self._awaits_second_sample = is_watcher and len(self._samples) == 1
+        self._interval_s = habits.commit_interval_s(evidence)
+        step_s = self._now_s - max(evidence.gap_s, self._samples[-2:][0].at_s)
+        self._allowance_s = 1.5 * self._interval_s + step_s + SLACK_S
+        """The age up to which the intervals of commits and samples explain an unread record."""
+        self._patience_s = limits.patience_s or patience_for(self._interval_s)
+        self._is_written = self._samples[0].ends != self._samples[-1].ends
+        self._keeps_rebalancing = habits.keeps_rebalancing(evidence)
+
+    def of_consumer(self, columns: Sequence[int]) -> Iterator[tuple[int, LagVerdict]]:
+        """Yield the verdicts on the partitions of one consumer."""
+        evidence, (before, last) = self._evidence, (self._samples[-2:][0], self._samples[-1])
+        measured = [
+            column
+            for column in columns
+            if UNKNOWN < before.committed[column] <= last.committed[column] and last.ends[column] != UNKNOWN
+        ]
+        pace = pace_of(evidence, measured, self._interval_s, self._allowance_s) if measured else None
+        commits = cache(lambda: list(commits_in(evidence.timeline, columns)))
+        standing = (column for column in columns if self._rows[column][:2] in evidence.standstills)
+        positions = {column: self._position(column, commits) for column in standing}
+        slow, rated = self._slow_word(measured, [*positions.values()]) if measured else None, set(measured)
+        for column in columns:
+            entry = self._rows[column]
+            verdict = self._verdict(entry, positions.get(column), pace, slow)
+            if pace and column in rated:
+                verdict = self._with_rates(verdict, column, pace)
+            yield column, self._with_transaction(verdict, column) if entry.held_back else verdict
+
+    # -- figures -------------------------------------------------------------------------------------------------------
+
+    @cached_property
+    def _topics(self) -> dict[str, _Topic]:
+        topics = {topic: _Topic(self._evidence) for topic in {entry.topic for entry in self._rows}}
+        for column, entry in enumerate(self._rows):
+            topics[entry.topic].columns.append(column)
+        return topics
+
+    def _position(self, column: int, commits: Callable[[], list[Commit]]) -> _Position:
+        evidence, entry, now_s = self._evidence, self._rows[column], self._now_s
+        standstill = evidence.standstills[entry[:2]]
+        offset = evidence.first_ends.get(entry[:2], entry.aged_offset)
+        age_s, rhythm_s = evidence.timeline.age_s(column, offset), habits.rhythm_s(evidence, entry[:2])
+        since_s = standstill.since_s
+        if now_s - evidence.watched_s > (evidence.pattern.interval_s or self._patience_s) + 1 and evidence.has_past:
+            since_s = standstill.suspected_s  # the group has missed a commit under observation
+        if now_s - standstill.suspected_s <= min(self._allowance_s, self._patience_s / 2):
+            return _Position(column, entry, now_s - since_s, now_s - since_s, age_s, rhythm_s, self._patience_s)
+        from_s, is_restarting = self._start_of_consumer(standstill.suspected_s)
+        if self._is_running and (leftover := self._topics[entry.topic].leftover):
+            age_s = evidence.timeline.age_s(column, offset + leftover)
+            from_s = max(from_s, now_s - age_s)
+        overtaken, first_s = 0, self._samples[0].at_s
+        for after_s, at_s, arrival_s in commits():
+            if arrival_s < min(after_s + SLACK_S - self._allowance_s, max(from_s, first_s) + SLACK_S):
+                from_s, overtaken = max(from_s, at_s), 0
+            overtaken += arrival_s > from_s
+        still_s, patience_s = now_s - max(since_s, from_s), self._patience_in(entry, standstill, rhythm_s, overtaken)
+        return _Position(column, entry, still_s, now_s - from_s, age_s, rhythm_s, patience_s, overtaken, is_restarting)
+
+    def _start_of_consumer(self, since_s: float) -> tuple[float, bool]:
+        """Return from when a standstill counts, and whether a member has come and gone within the standstill."""
+        memberships = self._evidence.memberships
+        steps = [
+            pair for pair in pairwise([Membership(-math.inf, frozenset()), *memberships]) if pair[1].at_s > since_s
+        ]
+        arrived = {member for before, after in steps for member in after.members - before.members}
+        if arrived - memberships[-1].members and len(memberships) > 2:
+            return since_s, True
+        starts_s = (
+            after.at_s
+            for before, after in steps
+            if after.members
+            and not before.members
+            and after.at_s - before.at_s >= _DOWNTIME_S
+            and after.at_s != self._evidence.watched_s
+        )
+        return max(starts_s, default=since_s), False
+
+    def _patience_in(self, entry: PartitionLag, standstill: Standstill, rhythm_s: float, overtaken: int) -> float:
+        """Return how long a position may stand. That time is short if the consumer is used to committing the partition
+        as promptly as the others, which it still reads."""
+        if self._limits.patience_s:
+            return self._patience_s
+        if standstill.lacks_rhythm:
+            return MAX_PATIENCE_S
+        moves_s = [commit.at_s for commit in self._topics[entry.topic].commits]
+        if entry.committed is None and not entry.member and min(moves_s, default=math.inf) < standstill.suspected_s:
+            return max(self._patience_s, _DISCOVERY_S + self._interval_s + SLACK_S)
+        if rhythm_s > self._allowance_s:
+            return min(MAX_PATIENCE_S, max(self._patience_s, _LATE * rhythm_s + self._allowance_s))
+        if overtaken >= _OVERTAKEN_SAMPLES and moves_s:
+            return min(self._patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
+        return self._patience_s
+
+    def _slow_word(self, columns: Sequence[int], positions: Sequence[_Position]) -> SlowWord | None:
+        """Return the verdict on a consumer's trend. After a gap, the earlier verdict stays while the lag is high."""
+        evidence, trend_s = self._evidence, self._limits.trend_s
+        leaves_out = any(position.overtaken > 1 and position.still_s > self._allowance_s for position in positions)
+        if leaves_out or all(position.age_s < SLACK_S / 2 for position in positions):
+            return None
+        earlier = next(filter(None, (evidence.slow.get(position.entry[:2]) for position in positions)), None)
+        points = lag_points(self._samples, columns, max(self._now_s - HISTORY_S, evidence.gap_s))
+        if earlier and self._now_s - evidence.gap_s < 2 * trend_s:
+            return earlier if points[-1].lag >= _RECOVERED_SHARE * points[0].lag else None
+        points = [point for point in points if point.at_s >= self._started_s]
+        if not slow_word(points, trend_s, was_slow=True):
+            return None
+        uncommitted = sum(self._topics[position.entry.topic].leftover for position in positions)
+        points = [point._replace(end=point.end - uncommitted) for point in points]
+        words = (slow_word(points, factor * trend_s, bool(earlier)) for factor in (1, 2, 4))
+        return max(words, key=SEVERITY.__getitem__)
+
+    @cached_property
+    def _started_s(self) -> float:
+        """Return when the group last got its first member or lost its last."""
+        steps = pairwise(self._evidence.memberships)
+        return max((two.at_s for one, two in steps if bool(one.members) != bool(two.members)), default=-math.inf)
+
+    @cached_property
+    def _is_self_assigned(self) -> bool:
+        """Return whether a consumer that is no member has been committing. A single move may be a reset."""
+        evidence = self._evidence
+        changed_s, members = evidence.memberships[-1]
+        is_logged = evidence.pattern.is_self_assigned and not members and changed_s <= evidence.watched_s
+        return is_logged or evidence.moves_s[0] > changed_s
+
+    @cached_property
+    def _is_running(self) -> bool:
+        return bool(self._group.members) or self._is_self_assigned
+
+    @cached_property
+    def _unsubscribed(self) -> set[str]:
+        topics = topics_read(self._group) if self._group.members and not self._is_self_assigned else None
+        return set() if topics is None else self._topics.keys() - topics
+
+    @cached_property
+    def _topics_being_assigned(self) -> Collection[str]:
+        """Return the topics whose owners may be invisible: an assignment cannot be decoded, or is being replaced.
+        Between the rounds of a cooperative rebalance, a classic group is Stable while partitions have no owner."""
+        if self._samples[-1].is_rebalancing or any(member.assignment is None for member in self._group.members):
+            return self._topics.keys()
+        return classic_subscriptions(self._group)
+
+    def _unread(self, entry: PartitionLag) -> int:
+        """Count the unread records; without a commit, those that were written since a member got the partition."""
+        return (entry.end or 0) - self._evidence.first_ends.get(entry[:2], entry.aged_offset)
+
+    # -- rules ---------------------------------------------------------------------------------------------------------
+
+    def _verdict(
+        self, entry: PartitionLag, position: _Position | None, pace: Pace | None, slow: SlowWord | None
+    ) -> LagVerdict:
+        if entry.end is None:
+            return _NO_END
+        if entry.committed is None and (position is None or self._group.name.startswith(_CONSOLE_GROUP)):
+            return _EMPTY if entry.end == entry.start else _NO_COMMIT
+        if position and entry.topic in self._unsubscribed:
+            reason = f"no member subscribes to the topic, which has {counted(self._unread(entry), 'unread record')}"
+            is_dropped = self._evidence.standstills[entry[:2]].step is not None and position.still_s >= self._patience_s
+            return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
+        if verdict := _outside_log(entry):
+            return verdict
+        if position is None:
+            is_between = self._keeps_rebalancing and self._is_written and not self._evidence.standstills
+            return _REBALANCING if is_between else _ALL_READ
+        if outage := self._evidence.outage:
+            return LagVerdict(None, f"the consumer is not judged while {outage}")
+        if not self._has_consumer(position):
+            return self._without_consumer(position)
+        if entry.may_be_markers and position.still_s > min(self._allowance_s, self._patience_s / 2):
+            return LagVerdict(None, "no unread record was fetched, and the lag may consist of transaction markers")
+        if position.still_s >= position.patience_s and not self._is_delayed_as_usual(position):
+            return self._stalled(position)
+        return self._moving(position, pace, slow)
+
+    def _has_consumer(self, position: _Position) -> bool:
+        """Return whether a member owns the partition or is about to, or a job without members still commits."""
+        entry, absent_s = position.entry, self._now_s - self._evidence.memberships[-1].at_s
+        if entry.member or entry.topic in self._topics_being_assigned:
+            return True
+        if self._is_self_assigned:
+            silent_s = self._now_s - (self._evidence.committed_s or 0.0)
+            is_committing = silent_s < max(self._patience_s, position.patience_s)
+            return is_committing or (position.still_s < position.patience_s and self._is_written)
+        has_hung = entry.committed is None and position.still_s - absent_s >= 0.8 * MAX_POLL_S
+        return has_hung or (position.is_restarting and absent_s <= _RESTART_S and self._is_written)
+
+    def _without_consumer(self, position: _Position) -> LagVerdict:
+        entry, evidence = position.entry, self._evidence
+        still_s = position.suspected_s if evidence.has_past else position.still_s
+        is_confirmed, unread = still_s >= position.patience_s, self._unread(entry)
+        if entry.committed is None and not (is_confirmed and max(self._samples[-1].committed) > UNKNOWN):
+            return _NO_COMMIT
+        if self._group.members:
+            return _stopped(unread, still_s, True)
+        if is_confirmed:
+            return _stopped(unread, still_s, True)._replace(progress="lag-growing" if self._is_written else None)
+        if (
+            len(evidence.memberships) > 1
+            and self._is_written
+            and position.rhythm_s > max(self._allowance_s, position.age_s - still_s)
+        ):
+            reason = f"the records wait for the next run; the group usually pauses for {_text(position.rhythm_s)}"
+            return LagVerdict("ok", reason, still_s=still_s, progress="between-runs")
+        has_ended = len(evidence.memberships) > 1 or evidence.pattern.active_ms
+        is_new = not has_ended and entry.oldest_ms is not None and position.suspected_s < self._patience_s
+        if self._is_written or is_new or self._awaits_second_sample:
+            reason = f"no member owns the partition, with {counted(unread, 'record')} unread; a consumer may be "
+            reason += "restarting, or commit without joining"
+            return LagVerdict(None, reason, still_s=still_s, is_pending=True, is_confirmed=False)
+        return _stopped(unread, still_s, False)._replace(is_pending=not has_ended)
+
+    def _stalled(self, position: _Position) -> LagVerdict:
+        entry, still_s = position.entry, position.still_s
+        kinds: dict[Progress, bool] = {
+            "rebalancing": self._keeps_rebalancing,
+            "never-committed": entry.committed is None,
+            "restarting": position.is_restarting,
+            "stuck-partition": position.overtaken > 1,
+        }
+        progress = next((kind for kind, fits in kinds.items() if fits), "stuck-consumer")
+        span, unread = duration_text(still_s * 1000), counted(self._unread(entry), "record")
+        reason = f"the committed offset has not moved for {span}, with {unread} unread"
+        if entry.committed is None:
+            reason = f"the group has never committed, although at least {unread} arrived in {span}"
+        reason, blames = reason + _STALL_TEXTS.get(progress, ""), self._blames_record(entry, progress, still_s)
+        return LagVerdict("stalled", reason, never=True, still_s=still_s, progress=progress, blames_record=blames)
+
+    def _blames_record(self, entry: PartitionLag, progress: Progress, still_s: float) -> bool:
+        """Return whether the next record is the likely cause of a stall. A slow consumer, a dead instance and a poll
+        that takes too long hold up all partitions of a member."""
+        if entry.member and progress == "stuck-partition":
+            own = [late for row, late in zip(self._rows, self._late, strict=True) if row.member is entry.member]
+            return 0 < sum(own) <= len(own) / 2
+        is_alive = entry.member is not None and entry.member.instance_id is None and still_s >= MAX_POLL_S
+        return sum(self._late) == 1 and (progress == "restarting" or (progress == "stuck-consumer" and is_alive))
+
+    @cached_property
+    def _late(self) -> list[bool]:
+        """Return for each partition whether it has unread records that the commit interval does not explain."""
+        age_s, limit_s = self._evidence.timeline.age_s, min(self._patience_s, self._allowance_s)
+        return [bool(row.lag) and age_s(column, row.aged_offset) >= limit_s for column, row in enumerate(self._rows)]
+
+    def _moving(self, position: _Position, pace: Pace | None, slow: SlowWord | None) -> LagVerdict:
+        evidence, (column, entry, still_s, *_) = self._evidence, position
+        rewinds = [one for one in evidence.rewinds.get(entry[:2], ()) if one.from_offset > entry.aged_offset]
+        if rewinds and rewinds[-1].at_s > max(self._started_s, self._now_s - _REWIND_SHOWN_S):
+            reason = f"the committed offset went back from {rewinds[-1].from_offset} to {entry.committed}"
+            return LagVerdict("rewinding", reason, progress="repeating" if len(rewinds) >= _REPEATS else None)
+        if entry.committed is None:
+            return self._undecided(position, "the group has never committed", "never-committed")
+        if self._keeps_rebalancing:
+            return _REBALANCING
+        if not slow and self._keeps_up(position):
+            return _KEEPS_UP
+        if self._allowance_s < position.rhythm_s >= position.age_s - self._allowance_s:
+            reason = f"the consumer usually commits here after {_text(position.rhythm_s)}"
+            return LagVerdict("ok", reason, progress="delayed")
+        if pace is None:
+            return self._undecided(position, "a lag trend needs more than one sample")
+        if (slow or pace.gain <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
+            reason = f"the consumer usually reads {_text(self._topics[entry.topic].delays_s[0])} late"
+            return LagVerdict("ok", reason, progress="delayed")
+        aging = _aging(evidence.record_times.get(entry[:2], ()))
+        if slow:
+            return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(pace.lag, "record")), never=True, aging=aging)
+        if position.suspected_s > self._allowance_s or pace.gain + pace.write_rate <= 0:
+            reason = f"{duration_text(still_s * 1000)} without progress is too short to count as stalled"
+            return self._undecided(position, reason)
+        if pace.gain > 0:
+            return _catching_up(column, pace)._replace(aging=aging)
+        reason = "the lag grows, but not yet for longer than a burst of records explains"
+        return self._undecided(position, reason, "lag-growing")._replace(aging=aging)
+
+    def _undecided(self, position: _Position, reason: str, progress: Progress | None = None) -> LagVerdict:
+        is_late = position.suspected_s >= 0.75 * self._patience_s or position.overtaken > 1
+        reason = f"{counted(self._unread(position.entry), 'record')} unread; {reason}"
+        progress = "overdue" if is_late else progress
+        return LagVerdict(None, reason, still_s=position.still_s, progress=progress, is_pending=True)
+
+    def _keeps_up(self, position: _Position) -> bool:
+        """Return whether the oldest unread record is new, or the next commit will cover all unread records."""
+        evidence, entry = self._evidence, position.entry
+        step = evidence.standstills[entry[:2]].step
+        if step is None and position.age_s > 0:
+            interval_s = min(evidence.pattern.interval_s or -1.0, self._patience_s)
+            return evidence.now_ms - (entry.oldest_ms or 0) <= 1200 * interval_s
+        is_covered = evidence.has_past and len(self._samples) < 3 and self._unread(entry) <= _LATE * (step or 0)
+        return position.suspected_s <= self._allowance_s and (position.age_s <= self._allowance_s or is_covered)
+
+    def _is_delayed_as_usual(self, position: _Position) -> bool:
+        return self._limits == LagLimits() and position.age_s < self._topics[position.entry.topic].delays_s[1]
+
+    def _with_rates(self, verdict: LagVerdict, column: int, pace: Pace) -> LagVerdict:
+        (begin, end), (first, last) = pace.reads, pace.writes
+        is_read = self._is_running and verdict.word not in ("stalled", "stopped")
+        commit_rate = is_read * max(0, end.committed[column] - begin.committed[column]) / pace.reads_s
+        produce_rate = max(0, last.written[column] - first.written[column]) / (last.at_s - first.at_s)
+        verdict = LagVerdict(verdict.word, verdict.reason, commit_rate, produce_rate, *verdict[4:])
+        if verdict.word in ("rewinding", "expired") and not self._rows[column].skipped:
+            gains = is_read and pace.gain > 0
+            return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
+        return verdict
+
+    def _with_transaction(self, verdict: LagVerdict, column: int) -> LagVerdict:
+        """Return 'blocked' in place of 'ok' behind a long transaction. A group that has committed past the last stable
+        offset reads uncommitted records, and is not blocked."""
+        entry, last = self._rows[column], self._samples[-1]
+        reads_past = last.committed[column] > last.ends[column]
+        if reads_past or entry.topic in self._unsubscribed or verdict.word not in ("ok", None):
+            return verdict
+        held_s = next(one.at_s for one in self._samples if last.ends[column] == one.ends[column] < one.written[column])
+        open_s = max(((entry.waits_for and entry.waits_for.age_ms) or 0) / 1000, self._now_s - held_s)
+        if verdict.word is None or open_s < (self._limits.patience_s or PATIENCE_S):
+            return verdict._replace(may_block=True)
+        reason = f"{entry.waits_for or 'a transaction'} has been open for {duration_text(open_s * 1000)}, and holds "
+        reason += f"back {counted(entry.held_back, 'record')} from read_committed consumers"
+        return verdict._replace(word="blocked", reason=reason, catch_up_s=None, blocked_s=open_s, progress=None)
+
+
+def _aging(times: Sequence[tuple[float, int]]) -> float:
+    """Return the seconds by which a moving position's time lag grows in a second; 0 if it does not."""
+    if len(times) < 2:
+        return 0.0
+    (first_s, first_ms), (last_s, last_ms) = times[0], times[-1]
+    return min(1.0, max(0.0, 1 - (last_ms - first_ms) / 1000 / (last_s - first_s)))
+
+
+def _outside_log(entry: PartitionLag) -> LagVerdict | None:
+    if lost := entry.lost:
+        records = counted(lost, "record") + ("" if entry.skipped else f" from offset {entry.committed} on")
+        return LagVerdict("expired", f"{records} {'was' if lost == 1 else 'were'} deleted before being read")
+    if entry.log_end is not None and (entry.committed or 0) > entry.log_end:
+        reason = f"the committed offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"
+        return LagVerdict("out-of-range", reason)
+    return None
+
+
+@lru_cache(maxsize=4096)
+def _stopped(unread: int, still_s: float, is_confirmed: bool) -> LagVerdict:
+    reason = f"no member owns the partition, and {counted(unread, 'record')} {'is' if unread == 1 else 'are'} unread"
+    return LagVerdict("stopped", reason, never=True, still_s=still_s, is_confirmed=is_confirmed)
+
+
+def _catching_up(index: int, pace: Pace) -> LagVerdict:
+    catch_up_s = pace.lag / pace.gain
+    if pace.reads[0].committed[index] == pace.reads[1].committed[index]:
+        reason = "the partition waits while its consumer works off other backlogs"
+        return LagVerdict("ok", reason, catch_up_s=catch_up_s, progress="waiting")
+    reason = f"the consumer is catching up, and needs about {duration_text(catch_up_s * 1000)}"
+    return LagVerdict("ok", reason, catch_up_s=catch_up_s, progress="catching-up")
+
+
+def _text(span_s: float) -> str:
+    return f"about {duration_text(round(span_s, -1) * 1000)}"
