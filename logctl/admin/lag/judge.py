@@ -153,6 +153,8 @@ class _Judge:
         for column in columns:
             entry = self._rows[column]
             verdict = self._verdict(entry, positions.get(column), pace, slow)
+            if verdict.word is None and entry.lag:
+                verdict = self._with_facts(verdict, entry, positions[column])
             if pace and column in rated:
                 verdict = self._with_rates(verdict, column, pace)
             yield column, self._with_transaction(verdict, column) if entry.held_back else verdict
@@ -421,6 +423,16 @@ class _Judge:
 
     def _is_delayed_as_usual(self, position: _Position) -> bool:
         return self._limits == LagLimits() and position.age_s < self._topics[position.entry.topic].delays_s[1]
+
+    def _with_facts(self, verdict: LagVerdict, entry: PartitionLag, position: _Position) -> LagVerdict:
+        evidence = self._evidence
+        behind_s = max(position.suspected_s, self._now_s - evidence.time_s(entry.oldest_ms or evidence.now_ms))
+        if behind_s < PATIENCE_S:
+            return verdict
+        facts = f"{duration_text(behind_s * 1000)} behind"
+        if evidence.committed_s is not None:
+            facts += f", last commit {duration_text(max(1, round(self._now_s - evidence.committed_s)) * 1000)} ago"
+        return verdict._replace(reason=f"{facts}; {verdict.reason}", facts=facts)
 
     def _with_rates(self, verdict: LagVerdict, column: int, pace: Pace) -> LagVerdict:
         (begin, end), (first, last) = pace.reads, pace.writes

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
@@ -14,8 +15,10 @@ from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.late_groups import PastReader
 from logctl.admin.lag.model import JudgedGroup, LagModel
+from logctl.admin.lag.past import settling_s
 from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.lag.quotas import QuotaTracker, under_quota
+from logctl.admin.lag.samples import add_sample
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
@@ -80,6 +83,26 @@ class LagMonitor:
         self.add(lags, at_s, wall_ms)
         self.probe(lags, ClusterProbes(cluster, deadline))
         return sample._replace(groups=lags)
+
+    def second_sample_s(self) -> float:
+        """Return after how long a second sample would settle what timestamps have left in doubt; 0 if nothing."""
+        return max(map(settling_s, self._model.evidence.values()), default=0.0)
+
+    def settle(self, cluster: Cluster, deadline: Deadline, sample: FoundGroups) -> FoundGroups:
+        """Sample the doubtful groups of a command's only sample again, if the deadline allows the wait."""
+        doubtful = {name: evidence for name, evidence in self._model.evidence.items() if settling_s(evidence)}
+        wait_s = max((entry.watched_s + settling_s(entry) - self._clock() for entry in doubtful.values()), default=0.0)
+        if not doubtful or wait_s > 0.75 * deadline.left_s:
+            return sample
+        deadline.pause(max(0.0, wait_s))
+        with suppress(LogctlError):
+            names = GroupSelection(tuple(doubtful))
+            again = lag_of_groups(cluster, names, deadline, times=AgePrecision.ESTIMATED, topics=self._topics)
+            for lag in with_whole_topics(cluster, again, deadline, self._topics).groups:
+                if lag.group.name in doubtful:
+                    add_sample(doubtful[lag.group.name], self._clock(), now_ms(), lag)
+        lags = {name: evidence.lag for name, evidence in doubtful.items()}
+        return sample._replace(groups=[lags.get(lag.group.name, lag) for lag in sample.groups])
 
     def read_ages(
         self,

@@ -25,6 +25,7 @@ _JOIN_S: Final = 10.0
 """A new member may skip the records of this time, before it has looked up the end."""
 _WRITES_NEEDED: Final = 3
 _RECENT_S: Final = 180.0
+_MAX_WAIT_S: Final = 13.0
 _MARKERS: Final = 2
 
 
@@ -50,10 +51,10 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     add_commits(evidence, past.log)
     evidence.has_past = True
     logged = [Membership(evidence.time_s(at_ms), members) for at_ms, members in past.log.changes]
-    evidence.rebalances_s.extend(two.at_s for one, two in pairwise(logged) if one.members & two.members)
     known_s = evidence.time_s(max((from_ms for from_ms, _ in past.log.spans), default=evidence.now_ms))
     known_s = max(known_s, evidence.samples[-1].at_s - PAST_S)
     earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
+    evidence.rebalances_s.extend(two.at_s for one, two in pairwise(earlier) if one.members & two.members)
     merged = (earlier or [evidence.memberships[0]._replace(at_s=-math.inf)]) + evidence.memberships
     evidence.memberships = [next(same) for _, same in groupby(merged, attrgetter("members"))]
     timeline = Timeline()
@@ -136,3 +137,14 @@ def _date_standstill(
     is_first_cycle = len(moves) == 1 and place in evidence.long_waits
     lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
     evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)
+
+
+def settling_s(evidence: LagEvidence) -> float:
+    """Return how long a command must wait for the commit that a suspected standstill would miss; 0 if there is no such
+    standstill, or if the wait would be long. A group that has ended is in doubt only if its records seem far older."""
+    wait_s = (evidence.pattern.interval_s or math.inf) + 2
+    is_ended = not evidence.lag.group.members and not evidence.pattern.is_self_assigned
+    oldest_ms = min((row.oldest_ms or evidence.now_ms for row in evidence.lag.partitions), default=0)
+    if wait_s > _MAX_WAIT_S or (is_ended and oldest_ms > evidence.pattern.active_ms - PATIENCE_S * 1000):
+        return 0.0
+    return wait_s * any(entry.since_s - entry.suspected_s >= PATIENCE_S for entry in evidence.standstills.values())

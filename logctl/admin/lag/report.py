@@ -63,6 +63,8 @@ def lag_poller(
             lags = sample_until_judged(session, monitor, lags, limits, times)
         elif session.on_terminal and span_s is None and not lags.failures:
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
+        elif not session.watched and span_s is None:
+            lags = monitor.settle(session.cluster, session.deadline, lags)
         judged = list(map(monitor.judge, lags.groups))
         if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(judged):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
@@ -82,8 +84,11 @@ def idle_groups(groups: Iterable[JudgedGroup]) -> Iterator[GroupLag]:
 
 
 def _lacks_verdict(groups: Iterable[JudgedGroup]) -> bool:
-    running = (group for group in groups if group.found.group.members and group.found.total)
-    return any(verdict.is_pending for group in running for verdict in group.partitions)
+    return any(
+        verdict.facts or (verdict.is_pending and lag.group.members and lag.total)
+        for lag, _, verdicts, *_ in groups
+        for verdict in verdicts
+    )
 
 
 def _lag_view(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import pairwise
+from operator import lt
 from typing import Final, Literal, NamedTuple, Protocol, TypeVar
 
 TREND_S: Final = 75.0
@@ -22,8 +23,8 @@ _LONG_STEP_S: Final = 12.0
 _FEWEST_RECORDS: Final = 10
 """A queue of fewer records can form by chance."""
 _LEVEL: Final = 0.8
-_CHANCE: Final = 0.1
-"""The share of the new records by which a level lag can fall by chance."""
+_CHANCE: Final = {False: 0.02, True: 0.1}
+"""The share of the new records by which a level lag can fall by chance, before and after a verdict."""
 
 SlowWord = Literal["falling-behind", "behind"]
 
@@ -80,14 +81,13 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
         return None
     lows = [point for _, point in pairs]
     last, steps = lows[-1], _steps(lows, span_s)
-    chance = _CHANCE * (last.end - steps[0].end) if steps and was_slow else 0
-    if steps and last.lag >= steps[0].lag - chance and (was_slow or _is_written_steadily(points, span_s)):
-        rises = was_slow or all(later.lag > earlier.lag for earlier, later in pairwise(steps))
-        rises = rises and (was_slow or steps[-2].lag - steps[0].lag >= (last.lag - steps[0].lag) / 10)  # not one pause
-        if rises and last.lag - steps[0].lag >= _FEWEST_RECORDS:
+    if steps and (was_slow or _is_written_steadily(points, span_s)):
+        lags = [step.lag for step in steps]
+        growth, written = last.lag - lags[0], last.end - steps[0].end
+        rises = all(map(lt, lags, lags[1:])) and lags[-2] - lags[0] >= growth / 10  # not by one pause
+        if growth >= _FEWEST_RECORDS and (was_slow or rises):
             return "falling-behind"
-        is_level = min(step.lag for step in steps) >= _LEVEL * max(step.lag for step in steps)
-        if was_slow or (is_level and _floor_growth([low for low in lows if low.at_s >= steps[0].at_s]) >= 0):
+        if growth >= -_CHANCE[was_slow] * written and (was_slow or min(lags) >= _LEVEL * max(lags)):
             return "behind"
     is_long = last.at_s - lows[0].at_s >= HISTORY_S * _LEVEL
     if is_long and _floor_growth(lows) >= _FEWEST_RECORDS and all(_left_backlog(points, *pair) for pair in pairs):

@@ -47,6 +47,8 @@ class LagVerdict(NamedTuple):
     """False while a stopped group may only be restarting."""
     blames_record: bool = False
     """The next record is the likely cause of a stall."""
+    facts: str = ""
+    """What is known of a late partition without a verdict: '12 min behind, last commit 4 s ago'."""
 
     @property
     def lag_rate(self) -> float | None:
@@ -66,7 +68,9 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
         return LagVerdict(None, "the group has no committed offset in a topic that this user may describe")
     worst = max([verdict.word for _, verdict in judged], key=SEVERITY.__getitem__)
     of_worst = [(name, verdict) for name, verdict in judged if verdict.word == worst]
-    name, worst_verdict = max(of_worst, key=lambda pair: (pair[1].is_pending, pair[1].progress is not None))
+    name, worst_verdict = max(
+        of_worst, key=lambda pair: (bool(pair[1].facts), pair[1].is_pending, pair[1].progress is not None)
+    )
     alike, progress = len(of_worst), worst_verdict.progress
     reason = worst_verdict.reason if len(judged) == 1 else f"{name}: {worst_verdict.reason}"
     if worst == "ok":

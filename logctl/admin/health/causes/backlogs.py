@@ -71,7 +71,7 @@ class BacklogReader:
 
     def read(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = False) -> GroupReadings:
         """Take a sample. `is_watcher`: further samples will follow, so a group that starts is not reported."""
-        judged, self.failures = self._sampler.for_health(cluster, deadline)
+        judged, self.failures = self._sampler.for_health(cluster, deadline, is_watcher=is_watcher)
         groups = [group.found for group in judged]
         unassigned = list(filter(_is_unassigned, groups))
         if is_watcher:

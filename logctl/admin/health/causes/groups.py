@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 _HOUR_MS: Final = 3_600_000
 _PAST_STEP_MS: Final = 60_000
-"""The replayed past dates a standstill to within this time."""
+"""The past dates a standstill to within this time."""
 _SHOWN_PARTITIONS: Final = 5
 _STALL_TITLES: Final[Mapping[str | None, str]] = {
     "never-committed": "is stalled before its first commit",
@@ -65,7 +65,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         standing = standing or _unowned(evidence, backlog) or _repeating(evidence, backlog)
         if not (standing or losing):
             standing = _stopped(evidence, backlog) or _overdue(backlog) or _slow(evidence, backlog)
-            standing = standing or _suspected(evidence, backlog) or burst_note(evidence, backlog)
+            standing = standing or _suspected(evidence, backlog) or burst_note(evidence, backlog) or _late(backlog)
         if standing:
             _date(standing, evidence, backlog)
         if standing and not backlog.partitions[0][0].is_shared:
@@ -235,11 +235,31 @@ def _suspected(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "info",
         f"group {backlog.group}",
         f"Group {backlog.group} may be stalled",
-        _position_text(evidence, backlog, overdue),
-        hint="the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict",
+        "; ".join(filter(None, (_oldest(overdue)[1].facts, _position_text(evidence, backlog, overdue)))),
+        hint=f"the group may be slow rather than stalled: {_deciding_command(backlog)}",
         effects=_partition_effects(overdue),
         remedies=_record_remedies(backlog, _oldest(overdue)[0]),
     )
+
+
+def _late(backlog: Backlog) -> Cause | None:
+    """Return a note with the facts about a late group that has no verdict."""
+    if not (late := [judged for judged in backlog.partitions if judged[1].facts]):
+        return None
+    return cause(
+        "group-falling-behind",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is late",
+        _oldest(late)[1].facts,
+        hint=_deciding_command(backlog),
+        effects=_partition_effects(late),
+    )
+
+
+def _deciding_command(backlog: Backlog) -> str:
+    command = ["logctl", "group", "lag", "--fail-on", "warning", *positional(backlog.group)]
+    return f"`{shell_words.join(command)}` waits for a verdict"
 
 
 def _position_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:

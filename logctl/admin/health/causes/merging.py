@@ -18,7 +18,11 @@ _LISTED_GROUPS: Final = 100
 _NAMES_PER_LINE: Final = 5
 _DETAILED_KINDS: Final = ("group-stalled", "group-window-full", "group-falling-behind")
 """The faults of running groups, which get a line each."""
-_NOTE_TITLES: Final = {"group-stalled": "may be stalled", "group-losing-records": "may lose unread records"}
+_NOTE_TITLES: Final = {
+    "group-stalled": "may be stalled",
+    "group-falling-behind": "are late",
+    "group-losing-records": "may lose unread records",
+}
 _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
     "group-window-full": "have a full window",

@@ -48,13 +48,13 @@ class SharedSampler:
         """Return False while health has the latest sample, which was too costly to be repeated yet."""
         return self._is_new_to_health or not self._reuse.is_fresh("lag", self._clock())
 
-    def for_health(self, cluster: Cluster, deadline: Deadline) -> JudgedSample:
+    def for_health(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = True) -> JudgedSample:
         """Return a sample. While the listing waits for a slow broker, return the previous sample, so that the report on
         that broker is not delayed."""
         with self._turn(deadline.at_most(_PATIENCE_S) if self._latest else deadline) as has_turn:
             if has_turn:
                 if not (self._reuse.is_fresh("lag", self._clock()) or (self._is_new_to_health and self._is_recent)):
-                    self._take(cluster, deadline, of_faults=True)
+                    self._take(cluster, deadline, of_faults=True, settles=not is_watcher)
                 self._is_new_to_health = False
             if (sample := self._latest) is None:
                 raise _too_slow()
@@ -96,10 +96,11 @@ class SharedSampler:
             if has_turn:
                 self._lock.release()
 
-    def _take(self, cluster: Cluster, deadline: Deadline, *, of_faults: bool) -> JudgedSample:
+    def _take(self, cluster: Cluster, deadline: Deadline, *, of_faults: bool, settles: bool = False) -> JudgedSample:
         try:
             with self._reuse.reading("lag", self._clock(), _REUSE):
-                lags, failures, _ = self.monitor.look(cluster, deadline, of_faults=of_faults)
+                sample = self.monitor.look(cluster, deadline, of_faults=of_faults)
+                lags, failures, _ = self.monitor.settle(cluster, deadline, sample) if settles else sample
                 self._latest = JudgedSample(list(map(self.monitor.judge, lags)), failures)
         except LogctlError:
             self._latest = None
