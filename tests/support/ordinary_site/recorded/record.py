@@ -2,15 +2,7 @@
 
     python tests/support/ordinary_site/recorded/record.py [STORY]...
 
-STORY.jsonl has a line for each second in which something changed, with the changed fields only. `samples` reads it.
-
-    t           seconds since the recording began; the scripts, and so the faults, begin at 20
-    state       the group's state, by librdkafka's name
-    members     the partitions of each member; members are numbered in the order of their appearance
-    end         the high watermark of each partition
-    held        the number of offsets between each partition's last stable offset and its high watermark
-    committed   the committed offset of each partition, or null
-    commit_t    the timestamp of each partition's last commit in __consumer_offsets, on the scale of t, or null
+`lag_stories/recording.py` describes the format of STORY.jsonl. The scripts, and so the faults, begin at second 20.
 """
 
 from __future__ import annotations
@@ -37,14 +29,6 @@ from support.ordinary_site.truth import Span
 
 PLAY_AT_S: Final = 20
 DURATION_S: Final = 190
-
-
-def samples(story: str) -> Iterator[dict[str, Any]]:
-    """Yield the recorded samples of a story, each with all fields."""
-    sample: dict[str, Any] = {}
-    for line in Path(__file__).with_name(f"{story}.jsonl").read_text().splitlines():
-        sample = sample | json.loads(line)
-        yield sample
 
 
 class Observer:

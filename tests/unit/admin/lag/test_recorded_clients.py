@@ -1,83 +1,128 @@
-"""The recorded samples of real clients, through the model of groups and the rules of `cluster health`."""
+"""Recordings of real clients, through the judge of lag and the rules of `cluster health`."""
 
 from __future__ import annotations
 
+import math
+from functools import cache
 from pathlib import Path
-from types import SimpleNamespace
+from typing import NamedTuple
 
 import pytest
-from support.ordinary_site.recorded import record
-from support.ordinary_site.simulated.application import GROUP, TOPIC, wall_ms
-from support.ordinary_site.simulated.watcher import SimulatedProbes, statement_of
-from support.ordinary_site.stories import HEALTHY
+from support.lag_stories.player import Player
+from support.lag_stories.recording import Recording
+from support.ordinary_site.recorded import record as site
+from support.ordinary_site.simulated.application import GROUP
+from support.ordinary_site.stories import HEALTHY, STORIES
 
-from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
-from logctl.admin.lag.monitor import LagMonitor
-from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
+IN_TIME_S = 120
+COMMAND_EVERY_S = 57
+"""Nearly a minute, so that the commands meet each phase of the applications' cycles."""
 
-RECORDED = {path.stem for path in Path(record.__file__).parent.glob("*.jsonl")}
-STATES = {"EMPTY": "Empty", "DEAD": "Empty", "STABLE": "Stable"}
-SICK = {
-    "poison-one": "is stalled",
-    "poison-all": "is stalled",
-    "poison-first-one": "is stalled before its first commit",
-    "poison-first-all": "is stalled before its first commit",
-    "crash-loop": "is stalled and keeps restarting",
-    "too-slow": "is falling behind",
-    "members-died": "has no members",
-    "job-ended": "has no members",
-    "endless-rebalance": "keeps rebalancing",
-    "no-longer-polls": "is stalled",
+
+class Fault(NamedTuple):
+    """The right verdict, and the title of health's warning. An open transaction is not among the causes of groups."""
+
+    word: str
+    title: str | None
+    within_s: int = IN_TIME_S
+
+
+STALLED = Fault("stalled", "is stalled")
+STOPPED = Fault("stopped", "has no members")
+SLOW = Fault("falling-behind", "is falling behind")
+RESTARTING = Fault("stalled", "is stalled and keeps restarting")
+BLOCKED = Fault("blocked", None)
+FAULTS = {
+    "poison-one": STALLED,
+    "poison-all": STALLED,
+    "poison-first-one": Fault("stalled", "is stalled before its first commit"),
+    "poison-first-all": Fault("stalled", "is stalled before its first commit"),
+    "crash-loop": RESTARTING,
+    "too-slow": SLOW,
+    "members-died": STOPPED._replace(within_s=25 + IN_TIME_S),  # the members run for 25 s
+    "job-ended": STOPPED,
+    "endless-rebalance": Fault("behind", "keeps rebalancing"),
+    "no-longer-polls": STALLED,
+    "open-transaction": BLOCKED,
 }
+SITE = {path.stem: path for path in Path(site.__file__).parent.glob("*.jsonl")}
+ALL = [*(story.name for story in HEALTHY if story.name in SITE), *FAULTS]
+VIEWERS = ["watcher", "watcher-without-commits", "command"]
 
 
-def lag_of(recording, at_s):
-    """Return the group at that time. A record is as old as the first sample that has its offset."""
-    sample = next(sample for sample in reversed(recording) if sample["t"] <= at_s)
-    members = [Member(name, None, "", "", {TOPIC: tuple(owned)}) for name, owned in sample["members"].items()]
-    owners = {number: member for member in members for number in member.assignment[TOPIC]}
-    rows = []
-    for number, (committed, end, held) in enumerate(
-        zip(sample["committed"], sample["end"], sample["held"], strict=True)
-    ):
-        row = PartitionLag(TOPIC, number, committed, -1, "", 0, end - held, end, owners.get(number))
-        if row.lag:
-            written_s = next(
-                earlier["t"] for earlier in recording if sum(earlier["end"][number : number + 1]) > committed
-            )
-            row = row._replace(oldest_ms=wall_ms(written_s), oldest_offset=committed)
-        if committed is not None or row.member:
-            rows.append(row)
-    state = STATES.get(sample["state"], "PreparingRebalance")
-    return GroupLag(Group(GROUP, CLASSIC, state, "consumer", "", NOWHERE, tuple(members)), tuple(rows))
+class Story(NamedTuple):
+    player: Player
+    cycled_s: float
+    fault_s: float
+    duration_s: int
+    sample_s: int
 
 
-def statements(story, every_s):
-    recording = list(record.samples(story))
-    app = SimpleNamespace(is_batch_job=story == "batch-job", quota=None, is_disk_full=False)
-    monitor = LagMonitor(GroupSelection(), clock=lambda: at_s)
-    for at_s in range(int(recording[0]["t"]) + 1, record.DURATION_S, every_s):
-        monitor.add([lag := lag_of(recording, at_s)], at_s, wall_ms(at_s))
-        monitor.probe([lag], SimulatedProbes(app, may_read_commits=False))
-        yield at_s, statement_of(monitor, lag, wall_ms(at_s), is_batch_job=app.is_batch_job)
+@cache
+def story_of(name):
+    player = Player(Recording(SITE[name], STORIES[name].record_age_s), is_batch_job=name == "batch-job")
+    return Story(player, 0, site.PLAY_AT_S if name in FAULTS else math.inf, site.DURATION_S, 5)
 
 
-@pytest.mark.parametrize("story", [story.name for story in HEALTHY if story.name in RECORDED])
-def test_a_healthy_client_gets_no_warning(story):
-    for at_s, statement in (*statements(story, 5), *statements(story, 15)):
-        assert statement.judged.verdict.word in ("ok", None), (at_s, statement.judged.verdict.reason)
-        assert (statement.warnings, statement.offers_skip) == ([], False)
+@cache
+def statements(name, viewer):
+    story = story_of(name)
+    if viewer == "command":
+        return {at_s: story.player.command(at_s) for at_s in range(COMMAND_EVERY_S, story.duration_s, COMMAND_EVERY_S)}
+    if viewer == "watcher":
+        return story.player.watch(range(1, story.duration_s, story.sample_s))
+    return story.player._replace(log_s=0).watch(range(1, story.duration_s, story.sample_s + 10))
 
 
-@pytest.mark.parametrize("story", SICK)
-def test_a_sick_client_is_named_within_two_minutes(story):
-    first_s = {title: at_s for at_s, statement in reversed(list(statements(story, 5))) for title in statement.warnings}
-    assert first_s.get(f"Group {GROUP} {SICK[story]}", record.DURATION_S) <= record.PLAY_AT_S + 120, first_s
+def word(statement):
+    return statement.judged.verdict.word
+
+
+def is_alarm(statement):
+    return word(statement) not in ("ok", None) or statement.warnings or statement.offers_skip
+
+
+def names(statement, fault):
+    return statement.warnings == [f"Group {GROUP} {fault.title}"] if fault.title else word(statement) == fault.word
+
+
+def assert_none(wrong):
+    lines = [f"{at_s} s: {word(one)} {one.warnings}: {one.judged.verdict.reason}" for at_s, one in wrong.items()]
+    if lines:
+        pytest.fail("\n".join([f"wrong at {list(wrong)}", *lines]), pytrace=False)
+
+
+@pytest.mark.parametrize("viewer", VIEWERS)
+@pytest.mark.parametrize("name", ALL)
+def test_a_healthy_application_gets_no_warning_after_its_first_cycle(name, viewer):
+    story, said = story_of(name), statements(name, viewer).items()
+    assert_none({at_s: one for at_s, one in said if story.cycled_s < at_s < story.fault_s and is_alarm(one)})
+
+
+@pytest.mark.parametrize("viewer", VIEWERS)
+@pytest.mark.parametrize("name", FAULTS)
+def test_a_sick_application_is_named_in_time_and_from_then_on(name, viewer):
+    """A command that finds the offsets topic compacted may have no verdict."""
+    story, fault = story_of(name), FAULTS[name]
+    due = {at_s: one for at_s, one in statements(name, viewer).items() if at_s >= story.fault_s + fault.within_s}
+    if viewer == "command":
+        due = {at_s: one for at_s, one in due.items() if word(one) or not story.player.recording.is_log_compacted(at_s)}
+    assert_none({at_s: one for at_s, one in due.items() if not names(one, fault)})
+
+
+@pytest.mark.parametrize("viewer", VIEWERS)
+@pytest.mark.parametrize("name", FAULTS)
+def test_an_incident_has_one_verdict(name, viewer):
+    """A watcher also never withdraws the verdict."""
+    said = {at_s: one for at_s, one in statements(name, viewer).items() if at_s >= story_of(name).fault_s}
+    alarms = {at_s: one for at_s, one in said.items() if is_alarm(one)}
+    if alarms and viewer != "command":
+        alarms = {at_s: one for at_s, one in said.items() if at_s >= min(alarms)}
+    assert_none({at_s: one for at_s, one in alarms.items() if word(one) != FAULTS[name].word})
 
 
 @pytest.mark.parametrize("every_s", [5, 10, 15, 20])
-def test_an_endless_rebalance_stays_named(every_s):
-    for at_s, statement in statements("endless-rebalance", every_s):
-        if at_s >= record.PLAY_AT_S + 120:
-            assert statement.warnings == [f"Group {GROUP} keeps rebalancing"], at_s
+def test_an_endless_rebalance_stays_named_at_any_interval(every_s):
+    story, fault = story_of("endless-rebalance"), FAULTS["endless-rebalance"]
+    said = story.player._replace(log_s=0).watch(range(1, story.duration_s, every_s)).items()
+    assert_none({at_s: one for at_s, one in said if at_s >= story.fault_s + IN_TIME_S and not names(one, fault)})
