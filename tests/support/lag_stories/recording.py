@@ -72,6 +72,8 @@ class Recording:
                 if sample["generation"] != before.get("generation"):
                     yield MemberChange(wall_ms(sample["t"]), frozenset(sample["generation"][1]))
             elif sample["state"] in _SETTLED_STATES and sample["members"] != before.get("members", {}):
+                if not sample["members"] and before["state"] != "STABLE":  # a generation between the two samples
+                    yield MemberChange(wall_ms(sample["t"] - 0.5), frozenset(before["members"]))
                 yield MemberChange(wall_ms(sample["t"]), frozenset(sample["members"]))
 
     def _add_commits(self, sample: Sample) -> None:
