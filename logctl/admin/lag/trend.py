@@ -7,7 +7,7 @@ and those without lag.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from operator import lt
 from typing import Final, Literal, NamedTuple, Protocol, TypeVar
 
@@ -16,6 +16,8 @@ TREND_S: Final = 75.0
 HISTORY_S: Final = 600.0
 SLACK_S: Final = 10.0
 """How long a consumer that keeps up may take from a record's arrival to the end of its processing."""
+_LONG_TREND_S: Final = 300.0
+"""Over this time a lag counts as growing even if records arrive in bursts."""
 _STEPS: Final = 4
 _SAMPLES_KEPT: Final = 48
 _CALM_SAMPLES_KEPT: Final = 16
@@ -77,7 +79,8 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
     pairs = [
         (before, point) for before, point in pairwise(points) if point.committed > before.committed or not point.lag
     ]
-    if len(pairs) < 2 or not _left_backlog(points, *pairs[-1]):
+    backlogged = [low for _, low in takewhile(lambda pair: _left_backlog(points, *pair), reversed(pairs))][::-1]
+    if not backlogged:
         return None
     lows = [point for _, point in pairs]
     last, steps = lows[-1], _steps(lows, span_s)
@@ -89,10 +92,9 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
             return "falling-behind"
         if growth >= -_CHANCE[was_slow] * written and (was_slow or min(lags) >= _LEVEL * max(lags)):
             return "behind"
-    is_long = last.at_s - lows[0].at_s >= HISTORY_S * _LEVEL
-    if is_long and _floor_growth(lows) >= _FEWEST_RECORDS and all(_left_backlog(points, *pair) for pair in pairs):
-        return "falling-behind" if last.lag >= latest_until(lows, last.at_s - HISTORY_S / 2).lag else None
-    return None
+    is_long = last.at_s - backlogged[0].at_s >= _LONG_TREND_S
+    has_grown = last.lag >= latest_until(lows, last.at_s - _LONG_TREND_S).lag
+    return "falling-behind" if is_long and has_grown and _floor_growth(backlogged) >= _FEWEST_RECORDS else None
 
 
 def _left_backlog(points: Sequence[LagPoint], before: LagPoint, low: LagPoint) -> bool:
@@ -117,7 +119,7 @@ def _is_written_steadily(points: Sequence[LagPoint], span_s: float) -> bool:
     """Return whether no part of the span has far fewer new records than the others."""
     steps = pairwise(_steps(points, span_s))
     rates = [(later.end - earlier.end) / (later.at_s - earlier.at_s) for earlier, later in steps]
-    return bool(rates) and min(rates) * _STEPS > max(rates)
+    return min(rates, default=0) * _STEPS > max(rates, default=0)
 
 
 def _floor_growth(lows: Sequence[LagPoint]) -> int:

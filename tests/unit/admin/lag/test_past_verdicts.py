@@ -104,8 +104,8 @@ def test_the_pauses_of_endless_rebalances_are_not_taken_for_a_habit():
     assert watcher.single_run().warnings == ["Group app keeps rebalancing"]
 
 
-@pytest.mark.parametrize(("rebalances", "title"), [(False, "Group app is stalled"), (True, "Group app may be stalled")])
-def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances, title):
+@pytest.mark.parametrize("rebalances", [False, True])
+def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances):
     def stalls_and_grows(app):
         app.habits, app.interval_s, app.rate = LIBRDKAFKA, 2, 5
         app.start(1)
@@ -123,4 +123,4 @@ def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances, title):
     watcher.play(140)
     for _ in range(4):
         watcher.play(18)
-        assert [cause["title"] for cause in watcher.single_run().causes] == [title]
+        assert [cause["title"] for cause in watcher.single_run().causes] == ["Group app is stalled"]
