@@ -70,6 +70,7 @@ class SharedGroup(NamedTuple):
 def running_shared_cluster(folder: Path, size: str, engine: str = "logctl") -> Iterator[SharedCluster]:
     """Start and fill the cluster, and keep it busy. An error of the load is raised at the end of the block."""
     settings = _SETTINGS | ({"flush": "os"} if engine == "logctl" else {})
+    settings["offsets.topic.num.partitions"] = str(TEAMS[size] // 2)  # 30 groups in each partition at both sizes
     with (
         several_up(folder, settings, 3, "--engine", engine) as bootstrap,
         Client(parse_addresses(bootstrap)) as client,
