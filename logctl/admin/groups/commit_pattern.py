@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from itertools import pairwise
 from statistics import median_low
 from typing import Final, NamedTuple
@@ -55,13 +55,7 @@ def patience_for(interval_s: float) -> float:
 
 def recent_logs(cluster: Cluster, members: Mapping[str, frozenset[str]], deadline: Deadline) -> dict[str, GroupLog]:
     """Return the newest records of the groups that can be read. `members`: the member ids of each group."""
-    return present_logs(cluster, members, [now_ms() - PAST_S * 1000], deadline, _RECENT_BYTES)
-
-
-def present_logs(
-    cluster: Cluster, members: Mapping[str, frozenset[str]], times_ms: Sequence[int], deadline: Deadline, max_bytes: int
-) -> dict[str, GroupLog]:
     from logctl.admin.timeline.offsets_topic import read_group_logs
 
-    logs = read_group_logs(cluster, members, times_ms, deadline, max_bytes)
+    logs = read_group_logs(cluster, members, [now_ms() - PAST_S * 1000], deadline, _RECENT_BYTES)
     return {name: log for name, log in logs.items() if log.reaches_present}

@@ -9,6 +9,7 @@ from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.past import add_commits, add_past
 from logctl.admin.lag.probes import ClusterProbes
+from logctl.admin.lag.spans import has_waited
 
 _NEW_S: Final = 25.0
 _RETRY_S: Final = 60.0
@@ -49,9 +50,7 @@ def _is_late(evidence: LagEvidence) -> bool:
     """Return whether the group has unread records that are not new, and its samples cover less than its past."""
     old_ms = evidence.now_ms - _NEW_S * 1000
     return evidence.samples[-1].at_s - evidence.watched_s < PAST_S and any(
-        (row.oldest_ms or 0) < old_ms or not row.member or (row.oldest_offset or 0) > row.aged_offset + 2
-        for row in evidence.lag.partitions
-        if row.lag or row.is_unmeasured
+        has_waited(row, old_ms) or not row.member for row in evidence.lag.partitions if row.lag or row.is_unmeasured
     )
 
 

@@ -10,33 +10,28 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.groups.commit_pattern import PAST_S, present_logs, recent_logs
 from logctl.admin.groups.lag_figures import GroupLag
 from logctl.admin.lag.declared import allowed_delays
 from logctl.admin.lag.past import GroupPast
+from logctl.admin.lag.spans import AGES_S
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.deadline import Deadline, now_ms
-from logctl.client.reading import together
+from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.quotas.quotas import Quota
     from logctl.admin.timeline.group_log import GroupLog
-    from logctl.client.admin.group_kinds import Group
     from logctl.client.admin.quotas import ObservedRate
     from logctl.security.quotas import Names
 
 CONSUMER_RATE: Final = "consumer_byte_rate"
-_AGES_S: Final = (PAST_S, 980, 780, 620, 500, 400, 330, 270, 220, 180, 150, 120, 100, 80, 60, 45, 30, 20, 10)
-_PAST_BYTES: Final = 48 << 20
-"""For each partition of the offsets topic."""
 _TIMEOUT_S: Final = 5.0
 
 
 def past_times_ms(present_ms: int) -> list[int]:
     """Return the times at which the earlier ends of a late group are searched."""
-    return [present_ms - round(age_s * 1000) for age_s in _AGES_S]
+    return [present_ms - age_s * 1000 for age_s in AGES_S]
 
 
 class ClusterProbes:
@@ -62,20 +57,14 @@ class ClusterProbes:
         self, prompt: Sequence[GroupLag], late: Sequence[GroupLag]
     ) -> tuple[dict[str, GroupLog], dict[str, GroupPast]]:
         """Return the newest commits of the prompt groups, and the pasts of the late groups, if they can be read."""
-        from logctl.admin.timeline.end_search import ends_at
+        if not (prompt or late):
+            return {}, {}
+        from logctl.admin.lag.past_reading import PastReading
 
-        cluster, times_ms = self._cluster, past_times_ms(now_ms())
-        edges = {row[:2]: (row.start or 0, row.end) for lag in late for row in lag.partitions if row.end is not None}
-        recent, logs, ends = together(
-            cluster,
-            lambda: recent_logs(cluster, _member_ids([lag.group for lag in prompt]), self._deadline),
-            lambda: present_logs(
-                cluster, _member_ids([lag.group for lag in late]), times_ms[:1], self._limit, _PAST_BYTES
-            ),
-            lambda: ends_at(cluster, edges, times_ms, self._deadline),
-        )
-        is_whole = {name: bool(log.spans) and log.spans[-1][0] <= times_ms[1] for name, log in logs.items()}
-        return recent, {name: GroupPast(log, times_ms, ends, not is_whole[name]) for name, log in logs.items()}
+        limit = self._limit.at_most(self._limit.left_s * 0.8)
+        reading = PastReading(self._cluster, prompt, late, limit, lambda: self._deadline)
+        reading.run()
+        return reading.logs, reading.pasts
 
     def allowed_delays(self) -> Mapping[str, float]:
         return allowed_delays(self._cluster) if self._delays_s is None else self._delays_s
@@ -118,7 +107,3 @@ class ClusterProbes:
         needed = max((int(entry.value or 1) for entry in described.get(OFFSETS_TOPIC, ())), default=1)
         refusing = {entry.partition_index for entry in shrunk if len(entry.isr_nodes) < needed}
         return [group for group in groups if partition_for(group, len(partitions)) in refusing]
-
-
-def _member_ids(groups: Collection[Group]) -> dict[str, frozenset[str]]:
-    return {group.name: frozenset(member.member_id for member in group.members) for group in groups}

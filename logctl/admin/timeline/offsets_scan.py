@@ -68,8 +68,7 @@ class OffsetsScan:
         self.groups, self.first, self.end = groups, first, end
         self.fetched_bytes = 0
         self._batch_bytes = self._record_count = 0
-        names = (group.encode(errors="replace") for group in groups)
-        self._names = re.compile(b"|".join(re.escape(bytes([len(name) & 0xFF]) + name) for name in names))
+        self._names = _pattern_of(groups)
         self._entries: dict[int, GroupRecord | _Marker] = {}
         self._read: list[_Run] = []
         self._uncompacted: list[_Run] = []
@@ -113,6 +112,16 @@ class OffsetsScan:
             self._uncompacted.append(_Run(run_start, reached, run_ms, last_ms))
             self._read.append(_Run(start, reached, first_ms, last_ms))
         return reached
+
+    def keep_groups(self, groups: Collection[str]) -> None:
+        """Limit the scan to some of its groups."""
+        if len(groups) < len(self.groups):
+            self.groups, self._names = groups, _pattern_of(groups)
+            self._entries = {
+                offset: entry
+                for offset, entry in self._entries.items()
+                if not isinstance(entry, GroupRecord) or entry.key.group in groups
+            }
 
     def add_silence(self, since_ms: int) -> None:
         """Note that the partition has no record at or after this time."""
@@ -179,6 +188,11 @@ class OffsetsScan:
         for offset, at_ms, raw_key, value, _ in read_records(batch):
             if raw_key and (key := _parsed_key(raw_key)).group in self.groups:
                 self._entries[offset] = GroupRecord(at_ms, key, value, producer_id)
+
+
+def _pattern_of(groups: Iterable[str]) -> re.Pattern[bytes]:
+    names = (group.encode(errors="replace") for group in groups)
+    return re.compile(b"|".join(re.escape(bytes([len(name) & 0xFF]) + name) for name in names))
 
 
 def _joined(runs: Iterable[_Run]) -> list[_Run]:

@@ -83,10 +83,17 @@ def read_group_logs(
         )
         for at in read if looks_back else ():
             _look_back(cluster, since_ms, deadline, max_bytes, at, scans[at], wanted[at].start)
+    return logs_in(homes, scans, members, 0 if looks_back else since_ms)
+
+
+def logs_in(
+    homes: Mapping[TopicPartition, set[str]], scans: Scans, members: Mapping[str, frozenset[str]], since_ms: int
+) -> dict[str, GroupLog]:
+    """Return the logs of the groups whose partitions were read, from a time on."""
     logs: dict[TopicPartition, dict[str, GroupLog]] = {}
     for at, scan in scans.items():
         with suppress(WireError, MalformedMessage):
-            logs[at] = scan.logs(members, 0 if looks_back else since_ms, now_ms())
+            logs[at] = scan.logs(members, since_ms, now_ms())
     return {
         group: max((found[group] for found in logs.values() if group in found), key=_relevance)
         for group in searched_groups(homes, [at for at, found in logs.items() if found])
