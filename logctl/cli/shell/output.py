@@ -238,8 +238,10 @@ def _json_pieces(document: object) -> Iterator[str]:
     """Yield the text of `as_json` in pieces, so that a large text is never held whole."""
     from itertools import islice
 
-    pieces = json.JSONEncoder(indent=2, ensure_ascii=console.may_recode_stdout()).iterencode(document)
-    while piece := "".join(islice(pieces, 10_000)):
+    from logctl.cli.shell.indented_json import indented_pieces
+
+    pieces = indented_pieces(document, console.may_recode_stdout())
+    while piece := "".join(islice(pieces, 500)):
         yield neutral_json(piece)
     yield "\n"
 

@@ -1,0 +1,18 @@
+"""The fast formatter of JSON gives the text of the standard library."""
+
+import json
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from logctl.cli.shell.indented_json import indented_pieces
+
+SCALARS = st.none() | st.booleans() | st.integers() | st.floats() | st.sampled_from(["", "null}", 'é"\n'])
+VALUES = st.recursive(
+    SCALARS, lambda inner: st.lists(inner) | st.tuples(inner) | st.dictionaries(SCALARS, inner), max_leaves=12
+)
+
+
+@given(VALUES, st.booleans())
+def test_the_text_equals_that_of_json_dumps(value, ensure_ascii):
+    assert "".join(indented_pieces(value, ensure_ascii)) == json.dumps(value, indent=2, ensure_ascii=ensure_ascii)
