@@ -10,7 +10,7 @@ from __future__ import annotations
 import heapq
 from collections.abc import Callable, Container, Iterable, Mapping
 from functools import partial
-from itertools import islice, zip_longest
+from itertools import chain, islice, zip_longest
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.markers import Position
@@ -28,6 +28,9 @@ _RENEW_AFTER_S: Final = 300.0
 _RENEWALS_AT_ONCE: Final = 200
 _SINGLE_ROUNDS: Final = 32
 """Positions on each broker that cost one batch and one request each. Further positions share their requests."""
+_FEW_ROUNDS: Final = 8
+_USUAL_BATCH_BYTES: Final = 16 << 10
+"""The default batch.size of Java producers."""
 
 
 class OldestUnread(NamedTuple):
@@ -105,22 +108,28 @@ class UnreadRecords:
             failures["records"] = DeadlineExceeded("fetching records to measure the lag in seconds timed out")
 
     def _fetch_together(self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline) -> list[Position]:
-        """Send all requests for single batches at once, and return the positions that are left."""
+        """Send all requests for single batches at once, and return the positions that are left. If that would take
+        more than a few requests, one request to each broker first fetches the batches of usual size."""
         from logctl.admin.records.sample import Span, first_batches
 
         left = dict(ends)
-        by_leader: dict[int, list[Position]] = {}
-        for at in ends:
-            [leader] = cluster.by_leader([at.partition])
-            by_leader.setdefault(leader, []).append(at)
 
-        def fetch(positions: Iterable[Position | None]) -> None:
-            turn = {at.partition: at for at in positions if at}
+        def turns_of(positions: Iterable[Position]) -> list[list[Position]]:
+            by_leader: dict[int, list[Position]] = {}
+            for at in positions:
+                [leader] = cluster.by_leader([at.partition])
+                by_leader.setdefault(leader, []).append(at)
+            return [list(filter(None, turn)) for turn in islice(zip_longest(*by_leader.values()), _SINGLE_ROUNDS)]
+
+        def fetch(positions: Iterable[Position], max_bytes: int = 1) -> None:
+            turn = {at.partition: at for at in positions}
             spans = {place: Span(at.offset, ends[at]) for place, at in turn.items()}
-            for place, sample in first_batches(cluster, spans, deadline).items():
+            for place, sample in first_batches(cluster, spans, deadline, max_bytes).items():
                 self._keep(turn[place], left.pop(turn[place]), sample)
 
-        turns = islice(zip_longest(*by_leader.values()), _SINGLE_ROUNDS)
+        if len(turns := turns_of(ends)) > _FEW_ROUNDS:
+            fetch(chain(*turns), _USUAL_BATCH_BYTES)
+            turns = turns_of(at for at in chain(*turns) if at in left)
         all_together(cluster, (partial(fetch, turn) for turn in turns))
         return list(left)
 

@@ -132,13 +132,13 @@ def glance(
 
 
 def first_batches(
-    cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline
+    cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline, max_bytes: int = 1
 ) -> dict[TopicPartition, SampledRecords]:
     """Return the samples that the first batch completes, or the second, since the first may be a transaction marker.
-    `wanted` has one partition of each leader. A failure is neither retried nor reported."""
+    A batch above `max_bytes` arrives only for one partition of each leader. A failure is neither retried nor reported."""
     pending = {place: _Open(span) for place, span in wanted.items()}
     for _ in range(2):
-        cursors = [FetchCursor(at, sample.reached, max_bytes=1) for at, sample in pending.items() if not sample.done]
+        cursors = [FetchCursor(at, sample.reached, max_bytes=max_bytes) for at, sample in pending.items() if not sample.done]
         if not cursors or _round(cluster, cursors, pending, SampledPartitions({}, {}), deadline):
             break
     return {place: sample.result() for place, sample in pending.items() if sample.done}
