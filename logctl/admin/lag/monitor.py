@@ -67,9 +67,10 @@ class LagMonitor:
             at_s, wall_ms = self._clock(), now_ms()
             lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
             limit = deadline if times is AgePrecision.EXACT else deadline.at_most(deadline.left_s / 3)
-            aged, _ = together(
+            aged, ahead, _ = together(
                 cluster,
                 lambda: self.read_ages(cluster, lags, limit, times, of_faults=of_faults),
+                lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(lags),
                 lambda: self.read_meanwhile(cluster, lags, deadline),
             )
             lags = aged.lags
@@ -81,7 +82,7 @@ class LagMonitor:
         if times is AgePrecision.EXACT and not of_faults:
             sample.failures.update(aged.failures)
         self.add(lags, at_s, wall_ms)
-        self.probe(lags, ClusterProbes(cluster, deadline))
+        self.probe(lags, ClusterProbes(cluster, deadline, ahead=ahead))
         return sample._replace(groups=lags)
 
     def second_sample_s(self) -> float:

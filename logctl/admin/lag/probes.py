@@ -13,13 +13,14 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.groups.lag_figures import GroupLag
 from logctl.admin.lag.declared import allowed_delays
 from logctl.admin.lag.past import GroupPast
-from logctl.admin.lag.spans import AGES_S
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
+    from logctl.admin.lag.past_reading import PastReading
     from logctl.admin.quotas.quotas import Quota
     from logctl.admin.timeline.group_log import GroupLog
     from logctl.client.admin.quotas import ObservedRate
@@ -29,22 +30,18 @@ CONSUMER_RATE: Final = "consumer_byte_rate"
 _TIMEOUT_S: Final = 5.0
 
 
-def past_times_ms(present_ms: int) -> list[int]:
-    """Return the times at which the earlier ends of a late group are searched."""
-    return [present_ms - age_s * 1000 for age_s in AGES_S]
-
-
 class ClusterProbes:
     """Reads from the cluster within a part of the time that is left for one sample. `delays_s`: the allowed delays, if
-    the caller has read them."""
+    the caller has read them. `ahead`: the result of `read_ahead` for the same sample."""
 
     def __init__(
         self,
         cluster: Cluster,
         deadline: Deadline,
         delays_s: Mapping[str, float] | None = None,
+        ahead: PastReading | None = None,
     ) -> None:
-        self._cluster, self._delays_s = cluster, delays_s
+        self._cluster, self._delays_s, self._ahead = cluster, delays_s, ahead
         self.broker_count = len(cluster.brokers)
         self._limit = deadline.at_most(deadline.left_s * 0.75)
 
@@ -52,6 +49,19 @@ class ClusterProbes:
     def _deadline(self) -> Deadline:
         """Return the time for one read, which leaves time for the next read if a broker does not answer."""
         return self._limit.at_most(min(_TIMEOUT_S, self._limit.left_s * 0.6))
+
+    def read_ahead(self, lags: Sequence[GroupLag]) -> PastReading | None:
+        """In a reading, begin to read the pasts of a few lagging groups, before their ages are known."""
+        lagging = [lag for lag in lags if any(row.lag or row.is_unmeasured for row in lag.partitions)]
+        if self._cluster.reading is None or not lagging:
+            return None
+        from logctl.admin.lag.past_reading import PastReading, are_few
+
+        if not are_few(lagging):
+            return None
+        reading = PastReading(self._cluster)
+        reading.begin([lag for lag in lagging if lag.group.kind != SHARE], self._deadline)
+        return reading
 
     def pasts(
         self, prompt: Sequence[GroupLag], late: Sequence[GroupLag]
@@ -61,9 +71,8 @@ class ClusterProbes:
             return {}, {}
         from logctl.admin.lag.past_reading import PastReading
 
-        limit = self._limit.at_most(self._limit.left_s * 0.8)
-        reading = PastReading(self._cluster, prompt, late, limit, lambda: self._deadline)
-        reading.run()
+        reading, self._ahead = self._ahead or PastReading(self._cluster), None
+        reading.run(prompt, late, self._limit.at_most(self._limit.left_s * 0.8), lambda: self._deadline)
         return reading.logs, reading.pasts
 
     def allowed_delays(self) -> Mapping[str, float]:

@@ -25,18 +25,19 @@ _FIRST_RECORDS: Final = 2500
 class OffsetsTail:
     """What has been read for some groups. `members`: their present member ids. Failures leave logs short or absent."""
 
-    def __init__(self, cluster: Cluster, members: Mapping[str, frozenset[str]], deadline: Deadline) -> None:
-        self._cluster, self._members, self._deadline = cluster, members, deadline
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self.members: Mapping[str, frozenset[str]] = {}
         self._homes: dict[TopicPartition, set[str]] = {}
         self._scans: Scans = {}
         self._offsets: dict[int, dict[TopicPartition, int]] = {}
 
-    def open(self, times_ms: Sequence[int], deadline: Deadline) -> None:
+    def open(self, members: Mapping[str, frozenset[str]], times_ms: Sequence[int], deadline: Deadline) -> None:
         """Find the offsets of the ascending times, which later calls may name, and read the newest records: those
         since the first time if they are few, or else some of those since the last time."""
-        cluster, (first_ms, *later_ms) = self._cluster, times_ms
+        cluster, self.members, (first_ms, *later_ms) = self._cluster, members, times_ms
         with suppress(LogctlError):
-            homes = self._homes = groups_by_partition(cluster, self._members, deadline)
+            homes = self._homes = groups_by_partition(cluster, self.members, deadline)
             patience = deadline.at_most(deadline.left_s / 2)
             searches = [partial(search_times, cluster, homes, [at_ms], patience) for at_ms in later_ms]
             (scans, starts), answers = together(
@@ -48,7 +49,7 @@ class OffsetsTail:
                 self._offsets[at_ms] = {at: scans[at].end if offset < 0 else offset for at, offset in found.items()}
             whole, newest = self._unread(first_ms), self._unread(times_ms[-1])
             few = {at: offsets for at, offsets in whole.items() if len(offsets) <= _FIRST_RECORDS}
-            self._fetch({at: offsets[-_FIRST_RECORDS:] for at, offsets in newest.items()} | few)
+            self._fetch({at: offsets[-_FIRST_RECORDS:] for at, offsets in newest.items()} | few, deadline)
 
     def keep(self, groups: Collection[str]) -> None:
         """Drop all other groups, whose records are then neither fetched nor decoded."""
@@ -57,21 +58,22 @@ class OffsetsTail:
         for at, scan in self._scans.items():
             scan.keep_groups(self._homes[at])
 
-    def read_since(self, since_ms: int) -> None:
+    def read_since(self, since_ms: int, deadline: Deadline) -> None:
         """Extend what was read of each partition back to this time."""
         going: Collection[TopicPartition] = self._scans
         while unread := {at: offsets for at, offsets in self._unread(since_ms).items() if at in going}:
             counts = {at: 1 + int(_STEP_BYTES / self._scans[at].record_bytes) for at in unread}
-            going = self._fetch({at: offsets[-counts[at] :] for at, offsets in unread.items()})
+            going = self._fetch({at: offsets[-counts[at] :] for at, offsets in unread.items()}, deadline)
 
-    def read_between(self, groups: Collection[str], from_ms: int, until_ms: int) -> None:
+    def read_between(self, groups: Collection[str], from_ms: int, until_ms: int, deadline: Deadline) -> None:
         """Read the records between two times in the partitions of these groups."""
         unread = {at: offsets for at, offsets in self._unread(from_ms).items() if self._homes[at].intersection(groups)}
-        self._fetch({at: range(n.start, min(n.stop, self._offsets[until_ms][at])) for at, n in unread.items()})
+        stops = {at: min(offsets.stop, self._offsets[until_ms][at]) for at, offsets in unread.items()}
+        self._fetch({at: range(offsets.start, stops[at]) for at, offsets in unread.items()}, deadline)
 
     def logs(self, since_ms: int) -> dict[str, GroupLog]:
         """Return the logs that reach the present, from this time on."""
-        logs = logs_in(self._homes, self._scans, self._members, since_ms)
+        logs = logs_in(self._homes, self._scans, self.members, since_ms)
         return {name: log for name, log in logs.items() if log.reaches_present}
 
     def _unread(self, since_ms: int) -> dict[TopicPartition, range]:
@@ -84,7 +86,7 @@ class OffsetsTail:
                 unread[at] = offsets
         return unread
 
-    def _fetch(self, ranges: Mapping[TopicPartition, range]) -> list[TopicPartition]:
+    def _fetch(self, ranges: Mapping[TopicPartition, range], deadline: Deadline) -> list[TopicPartition]:
         with suppress(LogctlError):
-            return fetch_ranges(self._cluster, self._scans, ranges, self._deadline, MAX_BYTES)
+            return fetch_ranges(self._cluster, self._scans, ranges, deadline, MAX_BYTES)
         return []

@@ -8,12 +8,10 @@ from typing import NamedTuple
 
 from support.lag_stories.recording import Recording
 from support.ordinary_site.simulated.application import GROUP, wall_ms
-from support.ordinary_site.simulated.watcher import Statement, statement_of
+from support.ordinary_site.simulated.watcher import Statement, chosen_past, past_times_ms, statement_of
 
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.lag.monitor import LagMonitor
-from logctl.admin.lag.past import GroupPast
-from logctl.admin.lag.probes import past_times_ms
 
 
 class Player(NamedTuple):
@@ -61,7 +59,7 @@ class _RecordedProbes(NamedTuple):
         if prompt:
             return {GROUP: log}, {}
         ends = {row[:2]: recording.ends(self.at_s, row, times_ms) for row in late[0].partitions}
-        return {}, {GROUP: GroupPast(log, times_ms, ends, is_cut_off=log.spans[-1][0] > times_ms[1])}
+        return {}, {GROUP: chosen_past(late[0], log, ends, wall_ms(self.at_s))}
 
     def allowed_delays(self):
         return {}

@@ -15,13 +15,30 @@ from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
+from logctl.admin.lag import spans
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.monitor import LagMonitor
-from logctl.admin.lag.past import GroupPast
-from logctl.admin.lag.probes import past_times_ms
 from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.client.admin.group_kinds import SHARE
+
+
+def past_times_ms(now_ms):
+    return [now_ms - age_s * 1000 for age_s in spans.AGES_S]
+
+
+def chosen_past(lag, log, columns, now_ms):
+    """Return the part of a whole past that logctl reads. `columns`: the ends of each partition at `past_times_ms`."""
+    ends = {place: dict(zip(spans.AGES_S, column, strict=True)) for place, column in columns.items()}
+    since_ms = now_ms - spans.SHORT_S * 1000
+    commits = {place: [one for one in logged if one.at_ms >= since_ms] for place, logged in log.commits.items()}
+    short = log._replace(
+        commits={place: logged for place, logged in commits.items() if logged},
+        changes=[change for change in log.changes if change.at_ms >= since_ms],
+        spans=[(max(from_ms, since_ms), until_ms) for from_ms, until_ms in log.spans[-1:]],
+        read_spans=[(max(from_ms, since_ms), until_ms) for from_ms, until_ms in log.read_spans[-1:]],
+    )
+    return spans.short_past(lag, short, ends, now_ms) or spans.past_of(lag, log, ends, now_ms)
 
 
 class SimulatedProbes(NamedTuple):
@@ -43,7 +60,8 @@ class SimulatedProbes(NamedTuple):
 
         rows = [row for lag in late for row in lag.partitions if row.end is not None]
         ends = {row[:2]: [min(row.end, end_at(row.partition, at_ms)) for at_ms in times_ms] for row in rows}
-        return {GROUP: log} if prompt else {}, {GROUP: GroupPast(log, times_ms, ends)} if late else {}
+        pasts = {GROUP: chosen_past(late[0], log, ends, wall_ms(app.now_s))} if late else {}
+        return {GROUP: log} if prompt else {}, pasts
 
     def allowed_delays(self):
         return {}
