@@ -134,7 +134,7 @@ def _date_standstill(
     is_proved = len(later) >= _WRITES_NEEDED - 1 and later[-1] - later[0] >= PATIENCE_S / 2
     is_proved |= evidence.watched_s - since_s < PATIENCE_S / 2
     step = next((two.offset - one.offset for one, two in pairwise(moves[-2:])), None)
-    is_first_cycle = len(moves) == 1 and place in evidence.long_waits
+    is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits
     lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
     evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)
 

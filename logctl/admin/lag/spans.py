@@ -52,8 +52,8 @@ def short_past(lag: GroupLag, log: GroupLog, ends: EarlierEnds, now_ms: int) -> 
 
 
 def is_standing(lag: GroupLag, log: GroupLog, now_ms: int, since_ms: int) -> bool:
-    """Return whether the log has only the present offsets, and each lagging partition has a commit up to `since_ms`, a
-    commit in the short span, and an unread record that is older than the whole past."""
+    """Return whether the log has only the present offsets, and each lagging partition has several commits, the first
+    up to `since_ms`, and an unread record that is older than the whole past."""
 
     def stands(row: PartitionLag) -> bool:
         commits = log.commits.get(row[:2], ())
@@ -62,13 +62,16 @@ def is_standing(lag: GroupLag, log: GroupLog, now_ms: int, since_ms: int) -> boo
         is_old = (row.oldest_ms or now_ms) < now_ms - PAST_S * 1000
         return not row.lag or (is_old and len(commits) > 2 and commits[0].at_ms <= since_ms)
 
-    return _is_calm(log, now_ms) and all(map(stands, lag.partitions))
+    return bool(lag.total) and _is_calm(log, now_ms) and all(map(stands, lag.partitions))
 
 
 def standing_past(lag: GroupLag, log: GroupLog, ends: EarlierEnds, now_ms: int) -> GroupPast:
-    """Return the past of a standing group. The commits that were not read count as further repetitions."""
-    spans = [(now_ms - PAST_S * 1000, log.spans[-1][1])]
-    return past_of(lag, log._replace(spans=spans, read_spans=spans), ends, now_ms, PAST_S, SHORT_AGES_S)
+    """Return the past of a standing group, from its early commits on. The commits that were not read count as further
+    repetitions."""
+    from_ms = max(log.commits[row[:2]][0].at_ms for row in lag.partitions if row.lag)
+    spans = [(from_ms, log.spans[-1][1])]
+    past = past_of(lag, log._replace(spans=spans, read_spans=spans), ends, now_ms, SHORT_S, SHORT_AGES_S)
+    return past._replace(times_ms=[from_ms, *past.times_ms[1:]])
 
 
 def past_of(

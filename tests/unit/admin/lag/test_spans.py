@@ -15,7 +15,7 @@ NOW_MS, END, PLACE = 9_000_000, 5000, ("t", 0)
 EARLY_MS = NOW_MS - 1_165_000
 ROW = PartitionLag(*PLACE, 7, -1, "", 0, END, END, None, oldest_ms=NOW_MS - END * 1000)
 LAG = GroupLag(Group("g", CLASSIC, "Empty", "", "", NOWHERE, ()), (ROW,))
-ENDS = {PLACE: {age_s: END - age_s for age_s in spans.SHORT_AGES_S}}
+ENDS = {PLACE: {age_s: END - age_s for age_s in spans.AGES_S}}
 
 
 def log_with(offsets_by_age_s):
@@ -38,3 +38,11 @@ def test_a_standstill_is_dated_by_the_first_commit_of_the_whole_past(age_s):
 def test_a_position_that_may_have_moved_needs_the_whole_past(early):
     assert spans.short_past(LAG, log_with(early), ENDS, NOW_MS) is None
     assert not spans.is_standing(LAG, log_with(early), NOW_MS, EARLY_MS)
+
+
+def test_a_commit_that_is_repeated_each_minute_is_no_first_cycle():
+    commits = [LoggedCommit(NOW_MS - age_s * 1000, 7) for age_s in range(1150, 0, -60)]
+    log, evidence = GroupLog({PLACE: commits}, [], [(NOW_MS - 1_200_000, NOW_MS)]), LagEvidence(LAG, NOW_MS / 1000)
+    add_sample(evidence, NOW_MS / 1000, NOW_MS, LAG)
+    add_past(evidence, spans.past_of(LAG, log, ENDS, NOW_MS))
+    assert judge_partitions(evidence, LagLimits())[0].word == "stalled"
