@@ -18,7 +18,8 @@ other logs are cleaned as usual. A trigger ends when its replica is removed, or 
 
 The segment being written is closed when its oldest record has waited for `max.compaction.lag.ms`, also where nothing is
 appended any more; in `__consumer_offsets` also when it has 8 MiB, whatever `segment.bytes` says, because a coordinator
-reads all of its partition before it serves.
+reads all of its partition before it serves. Verdicts on lag need the commits of the last 20 minutes, so such a segment
+is cleaned only after that time, or once the log has 48 MiB from that segment on.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
 from logctl.engine.broker.partitions.log_dirs import LogPosition
-from logctl.engine.log.compaction.dirtiness import MIN_LAG, Dirtiness, measure, plan_round
+from logctl.engine.log.compaction.dirtiness import MIN_LAG, Dirtiness, is_young, measure, plan_round
 from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, DamagedSegment, Round, advanced
 from logctl.engine.log.config import FOREVER_MS
 from logctl.engine.log.disk import DiskFault
@@ -47,6 +48,7 @@ if TYPE_CHECKING:
 _MEASURED_AT_ONCE: Final = 64
 _LOOKED_AT_AT_ONCE: Final = 2000
 _OFFSETS_TOPIC: Final = "__consumer_offsets"
+_RECENT_COMMITS_MS: Final = 21 * 60_000
 _TRIGGERED_PAUSE_MS: Final = 200
 _TRIGGERED_RANK: Final = 2.0
 """Above every dirty ratio."""
@@ -163,6 +165,8 @@ class LogCleaner:
         """The round under way."""
         self.offsets_segment_bytes = 8 << 20
         """How large a segment of `__consumer_offsets` becomes."""
+        self.recent_offsets_bytes = 48 << 20
+        """How much of a partition of `__consumer_offsets` stays uncompacted while its commits are recent."""
         self._replicas = replicas
         self._wall = replicas.wall
         self._log_event = log_event
@@ -187,7 +191,22 @@ class LogCleaner:
         if log.failed is not None:
             return None
         place = LogPosition(replica.topic, replica.partition)
-        return measure(log, directory.compacted_to(place), replica.last_stable_offset, self._wall.at(now_ms))
+        wall_ms = self._wall.at(now_ms)
+        recent = self._start_of_recent_commits(replica, wall_ms) if replica.topic == _OFFSETS_TOPIC else None
+        return measure(log, directory.compacted_to(place), replica.last_stable_offset, wall_ms, recent)
+
+    def _start_of_recent_commits(self, replica: Replica, wall_ms: int) -> int | None:
+        """Return the first offset of the recent segments that Apache Kafka would not have closed yet."""
+        config, (*sealed, active) = replica.log.config, replica.log.segments
+        if replica in self._triggered or replica.space.is_full or config.max_compaction_lag_ms < FOREVER_MS:
+            return None
+        since_ms = wall_ms - _RECENT_COMMITS_MS
+        start, left_bytes = active.base, min(self.recent_offsets_bytes, config.segment_bytes) - active.size
+        for segment in reversed(sealed):
+            if not (self.offsets_segment_bytes <= segment.size <= left_bytes and is_young(segment, since_ms)):
+                break
+            start, left_bytes = segment.base, left_bytes - segment.size
+        return start
 
     def is_triggered(self, replica: Replica) -> bool:
         return replica in self._triggered

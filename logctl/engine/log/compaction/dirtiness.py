@@ -47,8 +47,9 @@ class Dirtiness(NamedTuple):
         return self.dirty_bytes > 0 and (self.overdue_ms > 0 or self.ratio > min_ratio)
 
 
-def measure(log: Log, cleaned_to: int, stable_offset: int, now_ms: int) -> Dirtiness:
-    """`cleaned_to`: what cleaner-offset-checkpoint says of the log; 0 when it says nothing. Raises DiskFault."""
+def measure(log: Log, cleaned_to: int, stable_offset: int, now_ms: int, active_offset: int | None = None) -> Dirtiness:
+    """`cleaned_to`: what cleaner-offset-checkpoint says of the log; 0 when it says nothing. `active_offset`: the
+    segments from this offset on count as being written. Raises DiskFault."""
     segments, config = log.segments, log.config
     ends = [*(segment.base for segment in segments[1:]), log.end_offset]
     first_dirty = cleaned_to if log.start_offset <= cleaned_to <= log.end_offset else log.start_offset
@@ -56,10 +57,12 @@ def measure(log: Log, cleaned_to: int, stable_offset: int, now_ms: int) -> Dirti
     clean_bytes = dirty_bytes = 0
     for segment, end in zip(segments[:-1], ends[:-1], strict=True):
         is_dirty = end > first_dirty
+        if is_dirty and active_offset is not None and segment.base >= active_offset:
+            break
         if end > stable_offset or segment.growing is not None:
             held_by = STABLE_OFFSET
             break
-        if is_dirty and config.min_compaction_lag_ms > 0 and _is_young(segment, now_ms - config.min_compaction_lag_ms):
+        if is_dirty and config.min_compaction_lag_ms > 0 and is_young(segment, now_ms - config.min_compaction_lag_ms):
             held_by = MIN_LAG
             break
         if is_dirty:
@@ -81,7 +84,7 @@ def measure(log: Log, cleaned_to: int, stable_offset: int, now_ms: int) -> Dirti
     )
 
 
-def _is_young(segment: Segment, cutoff_ms: int) -> bool:
+def is_young(segment: Segment, cutoff_ms: int) -> bool:
     newest_ms = segment.newest_record_ms(cutoff_ms)
     return newest_ms is None or newest_ms > cutoff_ms
 

@@ -493,7 +493,10 @@ class TestHousekeeping:
         assert name(node.say(HeartbeatRequest("g", 1, who), 4).error_code) == "UNKNOWN_MEMBER_ID"
         assert node.say(ListGroupsRequest(["Empty"]), 5).groups[0].group_id == "g"
 
-    def test_a_log_that_has_grown_is_compacted(self, node: GroupNode):
+    @pytest.mark.parametrize("has_room", [True, False])
+    def test_a_log_that_has_grown_is_compacted_except_for_recent_commits(self, node: GroupNode, has_room: bool):
+        if not has_room:
+            node.broker.cleaner.recent_offsets_bytes = 8 << 20
         note = "x" * 4_000
         home = node.broker.groups.coordinator("g")
         number = 0
@@ -508,6 +511,8 @@ class TestHousekeeping:
         before = home.shard
         node.pass_time(600_000)
         node.load()
+        node.pass_time(600_000)
+        assert (home.replica.log.size_bytes > 8 << 20) == has_room
         node.pass_time(600_000)
         assert home.replica.log.size_bytes < 100_000
         node.restart()
