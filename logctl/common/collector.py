@@ -13,10 +13,10 @@ _COLLECT_AT_GROWTH: Final = 1.1
 
 
 @contextmanager
-def collector_paused() -> Iterator[None]:
+def collector_paused(*, unless: bool = False) -> Iterator[None]:
     """Collect no cycles during a block that makes many objects and little garbage. The collector belongs to the whole
     process, so only the main thread pauses it."""
-    if threading.current_thread() is not threading.main_thread() or not gc.isenabled():
+    if unless or threading.current_thread() is not threading.main_thread() or not gc.isenabled():
         yield
         return
     gc.disable()

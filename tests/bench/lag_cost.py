@@ -82,7 +82,7 @@ def compare(command: str, other: str, bootstrap: str, pairs: int) -> None:
 
 def run(python: str, command: str, bootstrap: str) -> dict[str, float]:
     """Return a command's cost, and the number of groups of each role that the command warns of."""
-    arguments = [*command.split(), "-b", bootstrap, "-o", "json"]
+    arguments = [*command.split(), "-b", bootstrap, "-o", "json", "--timeout", "120s"]
     done = subprocess.run([python, "-I", "-c", _COUNTING, *arguments], capture_output=True, text=True, check=True)
     names = set(re.findall(r"(team\d+)-([a-z]+)(\d*)", warnings_in(json.loads(done.stdout))))
     roles = Counter(role for _, role, _ in names)

@@ -227,6 +227,7 @@ def health(
     from logctl.admin.health.findings import HealthThresholds
     from logctl.client.deadline import Deadline
     from logctl.client.reading import one_reading
+    from logctl.common.collector import collector_paused
     from logctl.common.durations import parse_duration_s
 
     if not 0 < full <= 100:
@@ -236,7 +237,8 @@ def health(
     cause_monitor = CauseMonitor(monitor.broker_checks, limits)
 
     def look(now: Session) -> View:
-        with one_reading(now.cluster, unless=wait or now.watched):
+        repeats = wait or now.watched
+        with collector_paused(unless=repeats), one_reading(now.cluster, unless=repeats):
             report = _until_healthy(monitor, now) if wait else monitor.look(now)
             is_short_of_time = wait and now.deadline.left_s < _CAUSES_S and not now.deadline.cancelled
             causes = cause_monitor.causes(now.until(Deadline(_CAUSES_S)) if is_short_of_time else now, report)

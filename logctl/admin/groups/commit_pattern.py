@@ -48,6 +48,11 @@ def pattern_of(log: GroupLog) -> CommitPattern:
     return CommitPattern(active_ms, min(intervals_ms) / 1000 if intervals_ms else None, is_self_assigned)
 
 
+def shows_interval(log: GroupLog) -> bool:
+    """Return whether a partition has enough commits for an interval."""
+    return any(len(commits) >= _COMMITS_NEEDED for commits in log.commits.values())
+
+
 def patience_for(interval_s: float) -> float:
     """Return how long a position may stand still in a group that commits at this interval. One commit may fail."""
     return min(MAX_PATIENCE_S, max(PATIENCE_S, 2.5 * interval_s))

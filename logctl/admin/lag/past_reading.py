@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from logctl.admin.groups.commit_pattern import PAST_S, pattern_of
+from logctl.admin.groups.commit_pattern import PAST_S, shows_interval
 from logctl.admin.groups.lag_figures import GroupLag
 from logctl.admin.lag import spans
 from logctl.admin.lag.past import GroupPast
@@ -83,7 +83,7 @@ class PastReading:
         if self._prompt:
             logs = {name: log for name, log in self._tail.logs(self._whole_ms).items() if name in self._prompt}
             self.logs |= logs
-            self._prompt = {name for name, log in logs.items() if pattern_of(log).interval_s is None}
+            self._prompt = {name for name, log in logs.items() if not shows_interval(log)}
             self._tail.keep(self._prompt | self._late.keys())
 
     def _take_short_pasts(self, deadline: Deadline) -> None:
