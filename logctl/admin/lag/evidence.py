@@ -70,11 +70,11 @@ class LagEvidence:
     """The last two samples in which a position without a member moved."""
     rewinds: dict[TopicPartition, list[Rewind]] = field(default_factory=dict)
     memberships: list[Membership] = field(default_factory=list)
-    rebalances_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * _KEPT, maxlen=_KEPT))
+    rebalances_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * 3, maxlen=3))
     """The ends of the latest rebalances before the first sample."""
     pattern: CommitPattern = field(default=CommitPattern(0, None, False))
     has_past: bool = False
-    committed_s: float | None = None
+    committed_s: float = -math.inf
     """When the group last committed."""
     first_ends: dict[TopicPartition, int] = field(default_factory=dict)
     """The end of each partition without a commit when the partition first had a consumer."""
@@ -96,6 +96,10 @@ class LagEvidence:
     def time_s(self, at_ms: float) -> float:
         """Return a timestamp as a time of the samples' clock."""
         return self.samples[-1].at_s - (self.now_ms - at_ms) / 1000
+
+    def oldest_s(self, entry: PartitionLag) -> float:
+        """Return the timestamp of the oldest unread record as a time of the samples' clock; at the latest now."""
+        return self.time_s(min(self.now_ms, entry.oldest_ms or self.now_ms))
 
     def add_wait(self, place: TopicPartition, wait: Wait) -> None:
         if wait.seconds >= _LONG_WAIT_S:

@@ -24,7 +24,9 @@ _BATCHES_NEEDED: Final = 6
 _REBALANCING_SHARE: Final = 0.7
 _ENDLESS_S: Final = 70.0
 """Longer than the one rebalance that waits for a dead member's session of 45 s."""
-_STORM_S: Final = 360.0
+_STORM_S: Final = 200.0
+_SESSION_S: Final = 40.0
+"""How long a rebalance waits for a dead member, at least."""
 _SETTLED_S: Final = 25.0
 _LONG_REBALANCE_S: Final = 15.0
 
@@ -79,13 +81,15 @@ def leftover(samples: Sequence[OffsetSample], indexes: Sequence[int]) -> int:
     return int(sorted(end - offset for _, offset, end in positions if offset > 0)[:2] == [1, 1])
 
 
-def keeps_rebalancing(evidence: LagEvidence) -> bool:
-    """Return whether the group has spent most of the time since it was last settled in rebalances, one of them long.
-    The past shows only the ends of rebalances, and the long waits between the commits."""
-    samples = evidence.samples
+def rebalancing_since_s(evidence: LagEvidence) -> float:
+    """Return since when the group has spent most of its time in rebalances, one of them long; otherwise infinity. The
+    past shows only the ends of rebalances, and the waits between the commits."""
+    samples, logged_s = evidence.samples, evidence.rebalances_s[0]
     now_s = from_s = samples[-1].at_s
-    if samples[-1].is_rebalancing and now_s - evidence.rebalances_s[0] < _STORM_S:
-        return any(now_s - wait.at_s < _STORM_S for waits in evidence.long_waits.values() for wait in waits[-3:-2])
+    if samples[-1].is_rebalancing and now_s - logged_s < _STORM_S:
+        waits_s = (wait.seconds for waits in evidence.long_waits.values() for wait in waits if wait.at_s > logged_s)
+        if max(waits_s, default=0) >= _SESSION_S:
+            return logged_s
     rebalancing_s = held_s = longest_s = 0.0
     for later, sample in pairwise(reversed(samples)):
         if later.is_rebalancing:
@@ -94,5 +98,5 @@ def keeps_rebalancing(evidence: LagEvidence) -> bool:
             rebalancing_s, longest_s = rebalancing_s + step_s, max(longest_s, held_s)
         elif from_s - later.at_s >= _SETTLED_S:
             break
-    is_mostly = rebalancing_s > _REBALANCING_SHARE * (now_s - from_s - _SETTLED_S)
-    return is_mostly and now_s - from_s >= _ENDLESS_S and longest_s >= _LONG_REBALANCE_S
+    is_mostly = rebalancing_s > _REBALANCING_SHARE * max(_ENDLESS_S, now_s - from_s - _SETTLED_S)
+    return from_s if is_mostly and now_s - from_s >= _ENDLESS_S and longest_s >= _LONG_REBALANCE_S else math.inf

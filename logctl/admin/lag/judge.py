@@ -31,7 +31,7 @@ from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.lag import habits
 from logctl.admin.lag.evidence import LagEvidence, Membership, Standstill, consumer_of
 from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_points, pace_of
-from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, slow_word
+from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
 from logctl.admin.lag.verdict import MAX_POLL_S, SEVERITY, LagVerdict
 from logctl.admin.lag.words import Progress
 from logctl.admin.listings.units import duration_text
@@ -135,7 +135,7 @@ class _Judge:
         """The age up to which the intervals of commits and samples explain an unread record."""
         self._patience_s = limits.patience_s or patience_for(self._interval_s)
         self._is_written = self._samples[0].ends != self._samples[-1].ends
-        self._keeps_rebalancing = habits.keeps_rebalancing(evidence)
+        self._rebalancing_s = habits.rebalancing_since_s(evidence)
 
     def of_consumer(self, columns: Sequence[int]) -> Iterator[tuple[int, LagVerdict]]:
         """Yield the verdicts on the partitions of one consumer."""
@@ -293,9 +293,10 @@ class _Judge:
             return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
         if verdict := _outside_log(entry):
             return verdict
+        if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s and self._is_written:
+            return _REBALANCING
         if position is None:
-            is_between = self._keeps_rebalancing and self._is_written and not self._evidence.standstills
-            return _REBALANCING if is_between else _ALL_READ
+            return _ALL_READ
         if outage := self._evidence.outage:
             return LagVerdict(None, f"the consumer is not judged while {outage}")
         if not self._has_consumer(position):
@@ -312,7 +313,7 @@ class _Judge:
         if entry.member or entry.topic in self._topics_being_assigned:
             return True
         if self._is_self_assigned:
-            silent_s = self._now_s - (self._evidence.committed_s or 0.0)
+            silent_s = self._now_s - self._evidence.committed_s
             is_committing = silent_s < max(self._patience_s, position.patience_s)
             return is_committing or (position.still_s < position.patience_s and self._is_written)
         has_hung = entry.committed is None and position.still_s - absent_s >= 0.8 * MAX_POLL_S
@@ -345,8 +346,10 @@ class _Judge:
 
     def _stalled(self, position: _Position) -> LagVerdict:
         entry, still_s = position.entry, position.still_s
+        memberships = self._evidence.memberships
+        survivors = latest_until(memberships, self._rebalancing_s).members
         kinds: dict[Progress, bool] = {
-            "rebalancing": self._keeps_rebalancing,
+            "rebalancing": self._rebalancing_s < math.inf and not survivors.isdisjoint(memberships[-1].members),
             "never-committed": entry.committed is None,
             "restarting": position.is_restarting,
             "stuck-partition": position.overtaken > 1,
@@ -382,8 +385,6 @@ class _Judge:
             return LagVerdict("rewinding", reason, progress="repeating" if len(rewinds) >= _REPEATS else None)
         if entry.committed is None:
             return self._undecided(position, "the group has never committed", "never-committed")
-        if self._keeps_rebalancing:
-            return _REBALANCING
         if not slow and self._keeps_up(position):
             return _KEEPS_UP
         if self._allowance_s < position.rhythm_s >= position.age_s - self._allowance_s:
@@ -426,11 +427,11 @@ class _Judge:
 
     def _with_facts(self, verdict: LagVerdict, entry: PartitionLag, position: _Position) -> LagVerdict:
         evidence = self._evidence
-        behind_s = max(position.suspected_s, self._now_s - evidence.time_s(entry.oldest_ms or evidence.now_ms))
+        behind_s = max(position.suspected_s, self._now_s - evidence.oldest_s(entry))
         if behind_s < PATIENCE_S:
             return verdict
         facts = f"{duration_text(behind_s * 1000)} behind"
-        if evidence.committed_s is not None:
+        if math.isfinite(evidence.committed_s):
             facts += f", last commit {duration_text(max(1, round(self._now_s - evidence.committed_s)) * 1000)} ago"
         return verdict._replace(reason=f"{facts}; {verdict.reason}", facts=facts)
 

@@ -131,8 +131,7 @@ def _date_standstill(
     else:
         return
     later = [until_s for _, until_s in grown if until_s > since_s]
-    is_proved = len(later) >= _WRITES_NEEDED - 1 and later[-1] - later[0] >= PATIENCE_S / 2
-    is_proved |= evidence.watched_s - since_s < PATIENCE_S / 2
+    is_proved = max(later, default=0) - min(later, default=0) >= PATIENCE_S / 2
     step = next((two.offset - one.offset for one, two in pairwise(moves[-2:])), None)
     is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits
     lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
@@ -144,7 +143,7 @@ def settling_s(evidence: LagEvidence) -> float:
     standstill, or if the wait would be long. A group that has ended is in doubt only if its records seem far older."""
     wait_s = (evidence.pattern.interval_s or math.inf) + 2
     is_ended = not evidence.lag.group.members and not evidence.pattern.is_self_assigned
-    oldest_ms = min((row.oldest_ms or evidence.now_ms for row in evidence.lag.partitions), default=0)
-    if wait_s > _MAX_WAIT_S or (is_ended and oldest_ms > evidence.pattern.active_ms - PATIENCE_S * 1000):
+    oldest_s = min(map(evidence.oldest_s, evidence.lag.partitions), default=0)
+    if wait_s > _MAX_WAIT_S or (is_ended and oldest_s > evidence.committed_s - PATIENCE_S):
         return 0.0
     return wait_s * any(entry.since_s - entry.suspected_s >= PATIENCE_S for entry in evidence.standstills.values())

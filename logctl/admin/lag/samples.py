@@ -89,7 +89,7 @@ def _follow_positions(
         elif place in before:
             standstill = Standstill(at_s, at_s, step)
         else:
-            standstill = Standstill(at_s, min(at_s, evidence.time_s(entry.oldest_ms or evidence.now_ms)))
+            standstill = Standstill(at_s, evidence.oldest_s(entry))
         evidence.standstills[place] = standstill
     evidence.waits_s.extend(sorted(waits_s)[:1])
     evidence.record_times = {

@@ -16,7 +16,7 @@ TREND_S: Final = 75.0
 HISTORY_S: Final = 600.0
 SLACK_S: Final = 10.0
 """How long a consumer that keeps up may take from a record's arrival to the end of its processing."""
-_LONG_TREND_S: Final = 300.0
+_LONG_TREND_S: Final = 240.0
 """Over this time a lag counts as growing even if records arrive in bursts."""
 _STEPS: Final = 4
 _SAMPLES_KEPT: Final = 48
