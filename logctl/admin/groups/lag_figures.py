@@ -83,6 +83,12 @@ class PartitionLag(NamedTuple):
         return max(self.committed or 0, self.start or 0, self.share.front_until or 0)
 
     @property
+    def follows_gap(self) -> bool:
+        """Return whether compaction or an abort has removed records before the oldest unread record. Two offsets may be
+        transaction markers."""
+        return (self.oldest_offset or 0) > self.aged_offset + 2
+
+    @property
     def is_age_estimated(self) -> bool:
         return self.oldest_ms is not None and self.oldest_offset is None
 

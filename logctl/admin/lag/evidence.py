@@ -93,6 +93,11 @@ class LagEvidence:
     def samples(self) -> list[OffsetSample]:
         return self.timeline.samples
 
+    @property
+    def logged_interval_s(self) -> float:
+        """Return the time between the commits in the offsets topic, or 0."""
+        return self.pattern.interval_s or 0.0
+
     def time_s(self, at_ms: float) -> float:
         """Return a timestamp as a time of the samples' clock."""
         return self.samples[-1].at_s - (self.now_ms - at_ms) / 1000

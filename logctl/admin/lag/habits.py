@@ -22,7 +22,7 @@ _WAITS_KEPT_S: Final = 3600.0
 _SMALLEST_BATCH: Final = 20
 _BATCHES_NEEDED: Final = 6
 _REBALANCING_SHARE: Final = 0.7
-_ENDLESS_S: Final = 70.0
+_ENDLESS_S: Final = 60.0
 """Longer than the one rebalance that waits for a dead member's session of 45 s."""
 _STORM_S: Final = 200.0
 _SESSION_S: Final = 40.0
@@ -35,7 +35,7 @@ def commit_interval_s(evidence: LagEvidence) -> float:
     """Return how long the group takes to commit a record. A single stall does not count as an interval."""
     patience_s = patience_for(median_low([0.0, *evidence.waits_s]))
     waits_s = (wait_s for wait_s in evidence.waits_s if wait_s < patience_s)
-    return min(MAX_PATIENCE_S / 2, max(USUAL_INTERVAL_S, evidence.pattern.interval_s or 0.0, *waits_s))
+    return min(MAX_PATIENCE_S / 2, max(USUAL_INTERVAL_S, evidence.logged_interval_s, *waits_s))
 
 
 def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
@@ -98,5 +98,5 @@ def rebalancing_since_s(evidence: LagEvidence) -> float:
             rebalancing_s, longest_s = rebalancing_s + step_s, max(longest_s, held_s)
         elif from_s - later.at_s >= _SETTLED_S:
             break
-    is_mostly = rebalancing_s > _REBALANCING_SHARE * max(_ENDLESS_S, now_s - from_s - _SETTLED_S)
-    return from_s if is_mostly and now_s - from_s >= _ENDLESS_S and longest_s >= _LONG_REBALANCE_S else math.inf
+    is_mostly = rebalancing_s >= max(_ENDLESS_S, _REBALANCING_SHARE * (now_s - from_s - _SETTLED_S))
+    return from_s if is_mostly and longest_s >= _LONG_REBALANCE_S else math.inf

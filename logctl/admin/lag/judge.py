@@ -29,7 +29,7 @@ from typing import Final, NamedTuple
 from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, PATIENCE_S, patience_for
 from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.lag import habits
-from logctl.admin.lag.evidence import LagEvidence, Membership, Standstill, consumer_of
+from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
 from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_points, pace_of
 from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
 from logctl.admin.lag.verdict import MAX_POLL_S, SEVERITY, LagVerdict
@@ -143,20 +143,23 @@ class _Judge:
         measured = [
             column
             for column in columns
-            if UNKNOWN < before.committed[column] <= last.committed[column] and last.ends[column] != UNKNOWN
+            if min(before.committed[column], last.committed[column], last.ends[column]) > UNKNOWN
         ]
-        pace = pace_of(evidence, measured, self._interval_s, self._allowance_s) if measured else None
         commits = cache(lambda: list(commits_in(evidence.timeline, columns)))
         standing = (column for column in columns if self._rows[column][:2] in evidence.standstills)
         positions = {column: self._position(column, commits) for column in standing}
-        slow, rated = self._slow_word(measured, [*positions.values()]) if measured else None, set(measured)
+        pace = slow = None
+        if measured:
+            pace = pace_of(evidence, measured, self._interval_s, self._allowance_s)
+            slow = self._slow_word(measured, [*positions.values()])
+        paces = dict.fromkeys(measured, pace)
         for column in columns:
             entry = self._rows[column]
             verdict = self._verdict(entry, positions.get(column), pace, slow)
             if verdict.word is None and entry.lag:
                 verdict = self._with_facts(verdict, entry, positions[column])
-            if pace and column in rated:
-                verdict = self._with_rates(verdict, column, pace)
+            if own := paces.get(column):
+                verdict = self._with_rates(verdict, column, own)
             yield column, self._with_transaction(verdict, column) if entry.held_back else verdict
 
     # -- figures -------------------------------------------------------------------------------------------------------
@@ -193,21 +196,11 @@ class _Judge:
     def _start_of_consumer(self, since_s: float) -> tuple[float, bool]:
         """Return from when a standstill counts, and whether a member has come and gone within the standstill."""
         memberships = self._evidence.memberships
-        steps = [
-            pair for pair in pairwise([Membership(-math.inf, frozenset()), *memberships]) if pair[1].at_s > since_s
-        ]
-        arrived = {member for before, after in steps for member in after.members - before.members}
-        if arrived - memberships[-1].members and len(memberships) > 2:
+        steps = [(before, after) for before, after in pairwise(memberships) if after.at_s > since_s]
+        if {member for before, after in steps for member in after.members - before.members} - memberships[-1].members:
             return since_s, True
-        starts_s = (
-            after.at_s
-            for before, after in steps
-            if after.members
-            and not before.members
-            and after.at_s - before.at_s >= _DOWNTIME_S
-            and after.at_s != self._evidence.watched_s
-        )
-        return max(starts_s, default=since_s), False
+        starts = (after for before, after in steps if not before.members and after.at_s - before.at_s >= _DOWNTIME_S)
+        return max((start.at_s for start in starts), default=since_s), False
 
     def _patience_in(self, entry: PartitionLag, standstill: Standstill, rhythm_s: float, overtaken: int) -> float:
         """Return how long a position may stand. That time is short if the consumer is used to committing the partition
@@ -221,7 +214,7 @@ class _Judge:
             return max(self._patience_s, _DISCOVERY_S + self._interval_s + SLACK_S)
         if rhythm_s > self._allowance_s:
             return min(MAX_PATIENCE_S, max(self._patience_s, _LATE * rhythm_s + self._allowance_s))
-        if overtaken >= _OVERTAKEN_SAMPLES and moves_s:
+        if overtaken >= _OVERTAKEN_SAMPLES:
             return min(self._patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
         return self._patience_s
 
@@ -232,10 +225,9 @@ class _Judge:
         if leaves_out or all(position.age_s < SLACK_S / 2 for position in positions):
             return None
         earlier = next(filter(None, (evidence.slow.get(position.entry[:2]) for position in positions)), None)
-        points = lag_points(self._samples, columns, max(self._now_s - HISTORY_S, evidence.gap_s))
+        points = lag_points(self._samples, columns, max(self._now_s - HISTORY_S, evidence.gap_s, self._started_s))
         if earlier and self._now_s - evidence.gap_s < 2 * trend_s:
             return earlier if points[-1].lag >= _RECOVERED_SHARE * points[0].lag else None
-        points = [point for point in points if point.at_s >= self._started_s]
         if not slow_word(points, trend_s, was_slow=True):
             return None
         uncommitted = sum(self._topics[position.entry.topic].leftover for position in positions)
@@ -254,7 +246,7 @@ class _Judge:
         """Return whether a consumer that is no member has been committing. A single move may be a reset."""
         evidence = self._evidence
         changed_s, members = evidence.memberships[-1]
-        is_logged = evidence.pattern.is_self_assigned and not members and changed_s <= evidence.watched_s
+        is_logged = evidence.pattern.is_self_assigned and not members
         return is_logged or evidence.moves_s[0] > changed_s
 
     @cached_property
@@ -293,7 +285,7 @@ class _Judge:
             return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
         if verdict := _outside_log(entry):
             return verdict
-        if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s and self._is_written:
+        if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s:
             return _REBALANCING
         if position is None:
             return _ALL_READ
@@ -317,7 +309,7 @@ class _Judge:
             is_committing = silent_s < max(self._patience_s, position.patience_s)
             return is_committing or (position.still_s < position.patience_s and self._is_written)
         has_hung = entry.committed is None and position.still_s - absent_s >= 0.8 * MAX_POLL_S
-        return has_hung or (position.is_restarting and absent_s <= _RESTART_S and self._is_written)
+        return has_hung or (position.is_restarting and absent_s <= _RESTART_S)
 
     def _without_consumer(self, position: _Position) -> LagVerdict:
         entry, evidence = position.entry, self._evidence
@@ -325,9 +317,7 @@ class _Judge:
         is_confirmed, unread = still_s >= position.patience_s, self._unread(entry)
         if entry.committed is None and not (is_confirmed and max(self._samples[-1].committed) > UNKNOWN):
             return _NO_COMMIT
-        if self._group.members:
-            return _stopped(unread, still_s, True)
-        if is_confirmed:
+        if is_confirmed or self._group.members:
             return _stopped(unread, still_s, True)._replace(progress="lag-growing" if self._is_written else None)
         if (
             len(evidence.memberships) > 1
@@ -392,7 +382,7 @@ class _Judge:
             return LagVerdict("ok", reason, progress="delayed")
         if pace is None:
             return self._undecided(position, "a lag trend needs more than one sample")
-        if (slow or pace.gain <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
+        if (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
             reason = f"the consumer usually reads {_text(self._topics[entry.topic].delays_s[0])} late"
             return LagVerdict("ok", reason, progress="delayed")
         aging = _aging(evidence.record_times.get(entry[:2], ()))
@@ -417,8 +407,7 @@ class _Judge:
         evidence, entry = self._evidence, position.entry
         step = evidence.standstills[entry[:2]].step
         if step is None and position.age_s > 0:
-            interval_s = min(evidence.pattern.interval_s or -1.0, self._patience_s)
-            return evidence.now_ms - (entry.oldest_ms or 0) <= 1200 * interval_s
+            return evidence.now_ms - (entry.oldest_ms or 0) < 1200 * min(evidence.logged_interval_s, self._patience_s)
         is_covered = evidence.has_past and len(self._samples) < 3 and self._unread(entry) <= _LATE * (step or 0)
         return position.suspected_s <= self._allowance_s and (position.age_s <= self._allowance_s or is_covered)
 
@@ -442,7 +431,7 @@ class _Judge:
         produce_rate = max(0, last.written[column] - first.written[column]) / (last.at_s - first.at_s)
         verdict = LagVerdict(verdict.word, verdict.reason, commit_rate, produce_rate, *verdict[4:])
         if verdict.word in ("rewinding", "expired") and not self._rows[column].skipped:
-            gains = is_read and pace.gain > 0
+            gains = pace.gain > 0
             return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
         return verdict
 
@@ -474,7 +463,7 @@ def _outside_log(entry: PartitionLag) -> LagVerdict | None:
     if lost := entry.lost:
         records = counted(lost, "record") + ("" if entry.skipped else f" from offset {entry.committed} on")
         return LagVerdict("expired", f"{records} {'was' if lost == 1 else 'were'} deleted before being read")
-    if entry.log_end is not None and (entry.committed or 0) > entry.log_end:
+    if entry.log_end is not None and entry.aged_offset > entry.log_end:
         reason = f"the committed offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"
         return LagVerdict("out-of-range", reason)
     return None

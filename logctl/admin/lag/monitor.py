@@ -7,15 +7,16 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.groups.commit_pattern import PATIENCE_S
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag_ages import AgedLags, TimeLagReader
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
 from logctl.admin.groups.lag_reading import lag_of_groups, times_for, with_transactions
 from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.judge import LagLimits
 from logctl.admin.lag.late_groups import PastReader
 from logctl.admin.lag.model import JudgedGroup, LagModel
-from logctl.admin.lag.past import settling_s
 from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.lag.quotas import QuotaTracker, under_quota
 from logctl.admin.lag.samples import add_sample
@@ -25,6 +26,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 _PROBE_EVERY_S: Final = 10.0
+_MAX_SETTLING_S: Final = 13.0
 
 
 class LagMonitor:
@@ -87,12 +89,12 @@ class LagMonitor:
 
     def second_sample_s(self) -> float:
         """Return after how long a second sample would settle what timestamps have left in doubt; 0 if nothing."""
-        return max(map(settling_s, self._model.evidence.values()), default=0.0)
+        return max(map(_settling_s, self._model.evidence.values()), default=0.0)
 
     def settle(self, cluster: Cluster, deadline: Deadline, sample: FoundGroups) -> FoundGroups:
         """Sample the doubtful groups of a command's only sample again, if the deadline allows the wait."""
-        doubtful = {name: evidence for name, evidence in self._model.evidence.items() if settling_s(evidence)}
-        wait_s = max((entry.watched_s + settling_s(entry) - self._clock() for entry in doubtful.values()), default=0.0)
+        doubtful = {name: evidence for name, evidence in self._model.evidence.items() if _settling_s(evidence)}
+        wait_s = max((entry.watched_s + _settling_s(entry) - self._clock() for entry in doubtful.values()), default=0.0)
         if not doubtful or wait_s > 0.75 * deadline.left_s:
             return sample
         deadline.pause(max(0.0, wait_s))
@@ -160,3 +162,19 @@ class LagMonitor:
         if lag.group.members or (not is_job and all(verdict.is_confirmed for verdict in judged.partitions)):
             return judged
         return self._model.judge(lag, is_job, is_watcher)
+
+
+def _settling_s(evidence: LagEvidence) -> float:
+    """Return how long a command waits for the next commit of a doubtful group; 0 without doubt, or if that is long.
+
+    Only timestamps may show a standstill, and silent members may be returning from an outage of the cluster. For a
+    group that has ended, the doubt is whether its topics get records with old timestamps."""
+    wait_s, standstills = evidence.logged_interval_s + 2, evidence.standstills.values()
+    if not (standstills and 2 < wait_s <= _MAX_SETTLING_S):
+        return 0.0
+    is_unproved = any(entry.since_s - entry.suspected_s >= PATIENCE_S for entry in standstills)
+    if evidence.lag.group.members:
+        silent_s = evidence.watched_s - max(evidence.committed_s, min(entry.suspected_s for entry in standstills))
+        return wait_s * (is_unproved or silent_s >= PATIENCE_S)
+    seems_older = min(map(evidence.oldest_s, evidence.lag.partitions)) < evidence.committed_s - PATIENCE_S
+    return wait_s * (is_unproved and seems_older)

@@ -59,7 +59,7 @@ def pace_of(evidence: LagEvidence, indexes: Sequence[int], interval_s: float, al
         begin = moves[-1]
     elif len(moves) > 1:
         begin, end = latest_until(moves, moves[-1].at_s - RATES_S), moves[-1]
-    reads_s = max(end.at_s - begin.at_s, evidence.pattern.interval_s or 1e-3)  # a commit holds the work of an interval
+    reads_s = max(end.at_s - begin.at_s, evidence.logged_interval_s)  # a commit holds the work of an interval
     write_rate = (last.end - first.end) / (last.at_s - first.at_s)
     reads = latest_until(samples, begin.at_s), latest_until(samples, end.at_s)
     gain = (end.committed - begin.committed) / reads_s - write_rate

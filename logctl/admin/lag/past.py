@@ -25,8 +25,6 @@ _JOIN_S: Final = 10.0
 """A new member may skip the records of this time, before it has looked up the end."""
 _WRITES_NEEDED: Final = 3
 _RECENT_S: Final = 180.0
-_MAX_WAIT_S: Final = 13.0
-_MARKERS: Final = 2
 
 
 class GroupPast(NamedTuple):
@@ -55,7 +53,8 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     known_s = max(known_s, evidence.samples[-1].at_s - PAST_S)
     earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
     evidence.rebalances_s.extend(two.at_s for one, two in pairwise(earlier) if one.members & two.members)
-    merged = (earlier or [evidence.memberships[0]._replace(at_s=-math.inf)]) + evidence.memberships
+    first = Membership(-math.inf, frozenset() if earlier else evidence.memberships[0].members)
+    merged = [first, *earlier, *evidence.memberships]
     evidence.memberships = [next(same) for _, same in groupby(merged, attrgetter("members"))]
     timeline = Timeline()
     timeline.places, timeline.samples = evidence.timeline.places, _earlier_samples(evidence, past) + evidence.samples
@@ -124,9 +123,8 @@ def _date_standstill(
         evidence.first_ends[place] = latest_until(timeline.samples, spans[0][0]).ends[index]
         since_s = spans[0][1]
     elif entry.lag:
-        is_compacted = (entry.oldest_offset or 0) > entry.aged_offset + _MARKERS
         since_s = min(timeline.samples[-1].at_s - timeline.age_s(index, entry.aged_offset), evidence.watched_s)
-        since_s = since_s if is_compacted or entry.oldest_ms is None else evidence.standstills[place].suspected_s
+        since_s = since_s if entry.follows_gap or entry.oldest_ms is None else evidence.standstills[place].suspected_s
         since_s = max(since_s, moved_s)
     else:
         return
@@ -136,14 +134,3 @@ def _date_standstill(
     is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits
     lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
     evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)
-
-
-def settling_s(evidence: LagEvidence) -> float:
-    """Return how long a command must wait for the commit that a suspected standstill would miss; 0 if there is no such
-    standstill, or if the wait would be long. A group that has ended is in doubt only if its records seem far older."""
-    wait_s = (evidence.pattern.interval_s or math.inf) + 2
-    is_ended = not evidence.lag.group.members and not evidence.pattern.is_self_assigned
-    oldest_s = min(map(evidence.oldest_s, evidence.lag.partitions), default=0)
-    if wait_s > _MAX_WAIT_S or (is_ended and oldest_s > evidence.committed_s - PATIENCE_S):
-        return 0.0
-    return wait_s * any(entry.since_s - entry.suspected_s >= PATIENCE_S for entry in evidence.standstills.values())

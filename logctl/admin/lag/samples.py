@@ -86,7 +86,7 @@ def _follow_positions(
             continue
         if standstill and not step:
             standstill = Standstill(standstill.since_s + lost_s, standstill.suspected_s + lost_s, *standstill[2:])
-        elif place in before:
+        elif before:
             standstill = Standstill(at_s, at_s, step)
         else:
             standstill = Standstill(at_s, evidence.oldest_s(entry))

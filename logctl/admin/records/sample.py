@@ -138,7 +138,9 @@ def first_batches(
     A batch above `max_bytes` arrives only for one partition of each leader. A failure is neither retried nor reported."""
     pending = {place: _Open(span) for place, span in wanted.items()}
     for _ in range(2):
-        cursors = [FetchCursor(at, sample.reached, max_bytes=max_bytes) for at, sample in pending.items() if not sample.done]
+        cursors = [
+            FetchCursor(at, sample.reached, max_bytes=max_bytes) for at, sample in pending.items() if not sample.done
+        ]
         if not cursors or _round(cluster, cursors, pending, SampledPartitions({}, {}), deadline):
             break
     return {place: sample.result() for place, sample in pending.items() if sample.done}

@@ -141,9 +141,13 @@ class Watcher:
             self.app.tick()
 
     def single_run(self, clock_error_s=0):
-        """Return what a command says that starts now and takes one sample; None if the group cannot be read."""
+        """Return what a command says that starts now; None if the group cannot be read."""
         monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
-        return next(self._sampled(monitor, SimulatedProbes(self.app, True), clock_error_s), None)
+        statement = next(self._sampled(monitor, SimulatedProbes(self.app, True), clock_error_s), None)
+        if wait_s := monitor.second_sample_s():
+            self.play(math.ceil(wait_s))
+            return next(self._sampled(monitor, SimulatedProbes(self.app, True), clock_error_s), statement)
+        return statement
 
     def _sampled(self, monitor, probes, clock_error_s=0):
         app = self.app

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from support.ordinary_site.simulated.application import LIBRDKAFKA, TOPIC, wall_ms
 from support.ordinary_site.simulated.habit_stories import HABITUAL, UNUSUAL
@@ -124,3 +126,28 @@ def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances):
     for _ in range(4):
         watcher.play(18)
         assert [cause["title"] for cause in watcher.single_run().causes] == ["Group app is stalled"]
+
+
+def test_a_late_group_without_a_verdict_is_listed_with_its_facts():
+    def slow_with_old_events(app):
+        app.habits, app.interval_s, app.event_age_s, app.capacity = LIBRDKAFKA, 5, 7200, app.rate / 2
+        yield from steady(app, 1)
+
+    watcher = Watcher(slow_with_old_events, 0)
+    watcher.play(602)
+    [cause] = watcher.single_run().causes
+    assert re.match(r"2 h \d min behind, last commit 4(\.0)? s ago", cause["detail"])
+    assert "logctl group lag --fail-on warning app" in cause["hint"]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_command_at_the_end_of_an_outage_waits_for_the_next_commit(seed):
+    def coordinator_returns(app):
+        app.interval_s = 5
+        yield from steady(app)
+        app.is_coordinator_down = True
+
+    watcher = Watcher(coordinator_returns, seed)
+    watcher.play(500)
+    watcher.app.is_coordinator_down = False
+    assert alarm_in(watcher.single_run()) is None
