@@ -84,7 +84,8 @@ class LagMonitor:
         if times is AgePrecision.EXACT and not of_faults:
             sample.failures.update(aged.failures)
         self.add(lags, at_s, wall_ms)
-        self.probe(lags, ClusterProbes(cluster, deadline, ahead=ahead))
+        is_thorough = any((self._model.limits.patience_s, self._wanted.names))
+        self.probe(lags, ClusterProbes(cluster, deadline, ahead=ahead, is_thorough=is_thorough))
         return sample._replace(groups=lags)
 
     def second_sample_s(self) -> float:

@@ -48,9 +48,16 @@ class PastReading:
         )
 
     def run(
-        self, prompt: Sequence[GroupLag], late: Sequence[GroupLag], deadline: Deadline, patience: Callable[[], Deadline]
+        self,
+        prompt: Sequence[GroupLag],
+        late: Sequence[GroupLag],
+        deadline: Deadline,
+        patience: Callable[[], Deadline],
+        *,
+        is_thorough: bool,
     ) -> None:
-        """Fill `logs` and `pasts`. `patience` returns the time for a request that a silent broker may hold up."""
+        """Fill `logs` and `pasts`. `patience` returns the time for a request that a silent broker may hold up.
+        `is_thorough`: each late group gets the whole past."""
         self._prompt, self._late = {lag.group.name for lag in prompt}, {lag.group.name: lag for lag in late}
 
         def read_short_span() -> None:
@@ -63,7 +70,9 @@ class PastReading:
         with one_reading(self._cluster):
             ages_s = spans.AGES_S if are_few(late) else spans.SHORT_AGES_S
             together(self._cluster, read_short_span, lambda: self._search(late, ages_s, patience()))
-            self._take_short_pasts(deadline)
+            self._tail.keep(self._late)
+            if not is_thorough:
+                self._take_short_pasts(deadline)
             together(
                 self._cluster,
                 lambda: self._tail.read_since(self._whole_ms, deadline),
@@ -89,7 +98,6 @@ class PastReading:
     def _take_short_pasts(self, deadline: Deadline) -> None:
         """Keep the pasts that need no more than the short span, and leave the other readable groups as late."""
         tail, late, present_ms, standing = self._tail, self._late, self._now_ms, set()
-        tail.keep(late)
         logs = tail.logs(self._short_ms)
         for name, log in logs.items():
             if past := spans.short_past(late[name], log, self._ends, present_ms):

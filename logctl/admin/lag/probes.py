@@ -32,7 +32,8 @@ _TIMEOUT_S: Final = 5.0
 
 class ClusterProbes:
     """Reads from the cluster within a part of the time that is left for one sample. `delays_s`: the allowed delays, if
-    the caller has read them. `ahead`: the result of `read_ahead` for the same sample."""
+    the caller has read them. `ahead`: the result of `read_ahead` for the same sample. `is_thorough`: each late
+    group gets the whole past."""
 
     def __init__(
         self,
@@ -40,8 +41,10 @@ class ClusterProbes:
         deadline: Deadline,
         delays_s: Mapping[str, float] | None = None,
         ahead: PastReading | None = None,
+        is_thorough: bool = False,
     ) -> None:
         self._cluster, self._delays_s, self._ahead = cluster, delays_s, ahead
+        self._is_thorough = is_thorough
         self.broker_count = len(cluster.brokers)
         self._limit = deadline.at_most(deadline.left_s * 0.75)
 
@@ -72,7 +75,8 @@ class ClusterProbes:
         from logctl.admin.lag.past_reading import PastReading
 
         reading, self._ahead = self._ahead or PastReading(self._cluster), None
-        reading.run(prompt, late, self._limit.at_most(self._limit.left_s * 0.8), lambda: self._deadline)
+        limit = self._limit.at_most(self._limit.left_s * 0.8)
+        reading.run(prompt, late, limit, lambda: self._deadline, is_thorough=self._is_thorough)
         return reading.logs, reading.pasts
 
     def allowed_delays(self) -> Mapping[str, float]:

@@ -40,9 +40,10 @@ class OffsetsTail:
             homes = self._homes = groups_by_partition(cluster, self.members, deadline)
             patience = deadline.at_most(deadline.left_s / 2)
             searches = [partial(search_times, cluster, homes, [at_ms], patience) for at_ms in later_ms]
-            (scans, starts), answers = together(
+            opened, answers = together(
                 cluster, lambda: open_scans(cluster, homes, first_ms, deadline), lambda: all_together(cluster, searches)
             )
+            scans, starts = opened
             self._scans, self._offsets[first_ms] = {at: scans[at] for at in starts}, starts
             for at_ms, spots in zip(later_ms, answers, strict=True):
                 found = {at: spot.offset if (spot := spots[at][0]) else starts[at] for at in starts}

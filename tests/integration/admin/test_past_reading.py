@@ -47,14 +47,14 @@ def bootstrap(tmp_path_factory):
 
 @pytest.fixture
 def read(bootstrap, monkeypatch):
-    def read(group, later_s=0, is_late=True):
+    def read(group, later_s=0, is_late=True, is_thorough=False):
         """Return a group's past or log as it is read some time after the commits, and the fetched bytes."""
         for module in (past_reading, offsets_topic):
             monkeypatch.setattr(module, "now_ms", lambda: now_ms() + later_s * 1000)
         with open_session(ClusterTarget(bootstrap), 120) as session:
             lags = lag_of_groups(session.cluster, GroupSelection((group,)), session.deadline).groups
             before = sampled_total_bytes(session.cluster.cluster_id)
-            probes = ClusterProbes(session.cluster, session.deadline)
+            probes = ClusterProbes(session.cluster, session.deadline, is_thorough=is_thorough)
             found = probes.pasts([], lags)[1] if is_late else probes.pasts(lags, [])[0]
             return found[group], sampled_total_bytes(session.cluster.cluster_id) - before
 
@@ -81,6 +81,7 @@ def test_an_idle_group_needs_only_the_short_span(read):
     past, fetched_bytes = read("retired", 600)
     assert not past.is_cut_off
     assert fetched_bytes < MIB
+    assert offsets_in(read("retired", 600, is_thorough=True)[0].log) == [1]
 
 
 @pytest.mark.parametrize(("group", "max_bytes"), [("prompt", MIB), ("job", 8 * MIB)])
