@@ -86,7 +86,7 @@ def rebalancing_since_s(evidence: LagEvidence) -> float:
     past shows only the ends of rebalances, and the waits between the commits."""
     samples, logged_s = evidence.samples, evidence.rebalances_s[0]
     now_s = from_s = samples[-1].at_s
-    if samples[-1].is_rebalancing and now_s - logged_s < _STORM_S:
+    if any(sample.is_rebalancing for sample in samples[-2:]) and now_s - logged_s < _STORM_S:
         waits_s = (wait.seconds for waits in evidence.long_waits.values() for wait in waits if wait.at_s > logged_s)
         if max(waits_s, default=0) >= _SESSION_S:
             return logged_s

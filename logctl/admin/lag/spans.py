@@ -30,7 +30,6 @@ SHORT_S: Final = 200
 SHORT_AGES_S: Final = (PAST_S, 180, 150, 120, 80, 60, 30, 10)
 AGES_S: Final = (PAST_S, 980, 780, 620, 500, 400, 330, 270, 220, 180, 150, 120, 100, 80, 60, 45, 30, 20, 10)
 """How long ago the earlier ends are searched."""
-_MARKERS: Final = 2
 
 EarlierEnds = Mapping[TopicPartition, Mapping[int, int]]
 """The end offsets of each partition, by their ages in seconds."""
@@ -85,7 +84,7 @@ def past_of(
 
 def has_waited(row: PartitionLag, since_ms: float) -> bool:
     """Return whether a record may have been unread since this time. Compaction may have removed the oldest record."""
-    return (row.oldest_ms or 0) < since_ms or (row.oldest_offset or 0) > row.aged_offset + _MARKERS
+    return (row.oldest_ms or 0) < since_ms or row.follows_gap
 
 
 def _covers(log: GroupLog, now_ms: int, span_s: int) -> bool:

@@ -136,7 +136,7 @@ def test_a_late_group_without_a_verdict_is_listed_with_its_facts():
     watcher = Watcher(slow_with_old_events, 0)
     watcher.play(602)
     [cause] = watcher.single_run().causes
-    assert re.match(r"2 h \d min behind, last commit 4(\.0)? s ago", cause["detail"])
+    assert re.fullmatch(r"2 h 6 min behind, last commit [1-5]\.0 s ago", cause["detail"])
     assert "logctl group lag --fail-on warning app" in cause["hint"]
 
 
