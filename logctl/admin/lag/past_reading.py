@@ -79,7 +79,7 @@ class PastReading:
                 lambda: self._search(self._late.values(), spans.AGES_S, patience()),
             )
         for name, log in self._tail.logs(self._whole_ms).items():
-            self.pasts[name] = spans.past_of(self._late[name], log, self._ends, self._now_ms)
+            self.pasts[name] = spans.past_of(self._late[name], log, self._ends, self._now_ms, PAST_S, spans.AGES_S)
 
     def _open(self, lags: Iterable[GroupLag], deadline: Deadline) -> None:
         members = {lag.group.name: frozenset(member.member_id for member in lag.group.members) for lag in lags}
@@ -121,4 +121,4 @@ class PastReading:
             self._ends[place].update(zip(ages_s, ends, strict=True))
 
     def _times_ms(self, ages_s: Iterable[int]) -> list[int]:
-        return [self._now_ms - age_s * 1000 for age_s in ages_s]
+        return [self._now_ms - round(age_s * 1000) for age_s in ages_s]

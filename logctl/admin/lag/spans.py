@@ -79,7 +79,7 @@ def past_of(
     """Return a past with the ends at these ages, which is cut off unless the log covers the span."""
     places = (row[:2] for row in lag.partitions if row.end is not None)
     columns = {place: [ends[place][age_s] for age_s in ages_s] for place in places}
-    return GroupPast(log, [now_ms - age_s * 1000 for age_s in ages_s], columns, not _covers(log, now_ms, span_s))
+    return GroupPast(log, [now_ms - round(age_s * 1000) for age_s in ages_s], columns, not _covers(log, now_ms, span_s))
 
 
 def has_waited(row: PartitionLag, since_ms: float) -> bool:

@@ -14,6 +14,7 @@ from support.fixtures.cli import lines
 from logctl.admin.catalogue.read_registry import find_read
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.lag import spans
 from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.records.sample import sampled_total_bytes
@@ -29,7 +30,7 @@ def session(bootstrap):
 def resolve_the_last_moments(monkeypatch):
     """Let the past show what was written just after a member had joined."""
     monkeypatch.setattr("logctl.admin.lag.past._JOIN_S", 0)
-    monkeypatch.setattr("logctl.admin.lag.probes._AGES_S", [ms / 1000 for ms in range(10_000, 0, -2)])
+    monkeypatch.setattr(spans, "AGES_S", [*spans.SHORT_AGES_S, *(ms / 1000 for ms in range(9998, 0, -2))])
 
 
 def fact_of(session, group):
