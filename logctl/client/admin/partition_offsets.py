@@ -267,11 +267,18 @@ class OffsetsAndTimestamps(NamedTuple):
 
 
 def spots_at(
-    cluster: Cluster, places: Iterable[TopicPartition], timestamp: int, committed: bool, deadline: Deadline
+    cluster: Cluster,
+    places: Iterable[TopicPartition],
+    timestamp: int,
+    committed: bool,
+    deadline: Deadline,
+    *,
+    may_be_slow: bool = False,
 ) -> OffsetsAndTimestamps:
     """Look up each partition's offset at a timestamp, which may be a special timestamp such as LATEST.
 
-    A partition whose leader has moved is retried for a few seconds.
+    A partition whose leader has moved is retried for a few seconds. A broker has as long to answer, or with
+    `may_be_slow` until the deadline, as searches in remote storage need.
     """
     spots = OffsetsAndTimestamps({}, {})
     left = list(places)
@@ -282,7 +289,7 @@ def spots_at(
         retriable.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
         asked = dict.fromkeys(left, timestamp)
         requests = {node: offsets_request(led, asked, committed, deadline) for node, led in grouped.items()}
-        gathered = cluster.scatter(requests, patience)
+        gathered = cluster.scatter(requests, deadline if may_be_slow else patience)
         for node, error in gathered.missing.items():
             retriable.update(dict.fromkeys(grouped[node], error))
         for response in gathered.answers.values():
