@@ -10,20 +10,25 @@ import re
 import struct
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from typing import Final, NamedTuple
 
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
+from logctl.admin.timeline.redpanda_records import RedpandaGroupMetadataValue
 from logctl.client.consuming.message_sets import iter_converted
 from logctl.client.positions import TopicPartition
 from logctl.wire import records
 from logctl.wire.compression import DEFAULT_LIMIT_BYTES
+from logctl.wire.errors import WireError
+from logctl.wire.primitives import MalformedMessage
 from logctl.wire.record_list import read_records
 from logctl.wire.stored.group_metadata import GroupMetadataValue
 
 _HEADER: Final = struct.Struct(">qi4xb4xhi8xqq6xi")
 """Base offset, length, magic, attributes, last offset delta, max timestamp, producer id and record count."""
 _MAGIC_POSITION: Final = 16
+_OFFSET_END: Final = 10
 _OFFSET_TYPES: Final = (0, 1)
 _CLASSIC_GROUP_TYPE: Final = 2
 _MEMBER_TYPES: Final = (5, 10, 19)
@@ -230,15 +235,25 @@ def _commits(
     deletions_ms: dict[TopicPartition, list[int]] = {}
     at_ms = 0
     for written_ms, key, value, _ in own:
-        if key.place is None:
+        if key.place is None or (value is not None and len(value) < _OFFSET_END):
             continue
         at_ms = max(at_ms, written_ms)  # a new coordinator's clock may be behind
-        offset = -1 if value is None else int.from_bytes(value[2:10], signed=True)  # in every version
+        offset = -1 if value is None else int.from_bytes(value[2:_OFFSET_END], signed=True)  # in every version
         if offset < 0:
             deletions_ms.setdefault(key.place, []).append(at_ms)
         else:
             commits.setdefault(key.place, []).append(LoggedCommit(at_ms, offset))
     return commits, deletions_ms
+
+
+def _classic_group(value: bytes) -> GroupMetadataValue | RedpandaGroupMetadataValue | None:
+    """Decode a classic group's record in the layout that accounts for all its bytes, or return None."""
+    for layout in (GroupMetadataValue, RedpandaGroupMetadataValue):
+        with suppress(WireError, MalformedMessage):
+            group, end = layout.decode(memoryview(value), min(int.from_bytes(value[:2]), layout.versions.highest), 2)
+            if end == len(value):
+                return group
+    return None
 
 
 def _member_changes(own: Sequence[GroupRecord], members: frozenset[str]) -> list[MemberChange]:
@@ -256,9 +271,7 @@ def _member_changes(own: Sequence[GroupRecord], members: frozenset[str]) -> list
         if key.member is not None:
             changes.setdefault(at_ms, members - {key.member} if value is None else members | {key.member})
             members = members - {key.member} if index in arrivals else members | {key.member}
-        elif key.record_type == _CLASSIC_GROUP_TYPE and value is not None:
-            version = min(int.from_bytes(value[:2]), GroupMetadataValue.versions.highest)
-            group = GroupMetadataValue.decode(memoryview(value), version, 2)[0]
+        elif key.record_type == _CLASSIC_GROUP_TYPE and value and (group := _classic_group(value)):
             members = frozenset(member.member_id for member in group.members)
             if group.generation > 0:
                 changes.setdefault(at_ms, members)

@@ -1,6 +1,7 @@
 """Batches of the offsets topic become group logs, and a position is right or unknown."""
 
 import random
+import struct
 
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
@@ -51,6 +52,19 @@ def test_commits_in_an_old_record_format_are_read():
     builder, record = LegacyRecordBatchBuilder(1, 0, 1000), commit(10, 5)
     builder.append(0, record.timestamp, record.key, record.value)
     assert log_of([builder.build()], 1).commits == {PLACE: [(10, 5)]}
+
+
+@pytest.mark.parametrize(
+    ("prefix", "changes"),
+    [(b"", [(20, {"m1", "m2"})]), (b"\0\3", [(20, {"m1", "m2"})]), (b"\x7f", [])],
+    ids=["Apache Kafka", "Redpanda", "undecodable"],
+)
+def test_a_record_of_members_never_costs_the_commits(prefix, changes):
+    members = (prefix + b"\0\2" + name + b"\xff\xff\0\1c\0\1h" + bytes(16) for name in (b"m1", b"m2"))
+    value = b"\0\3\0\x08consumer" + struct.pack(">ihhqi", 1, -1, -1, 20, 2) + b"".join(members)
+    group, cut_off = NewRecord(b"\0\2\0\7billing", value, (), 20), commit(25, 6)._replace(value=b"\0\3\0")
+    log = log_of([build_batch([commit(10, 5), group, cut_off, commit(30, 7)])], 4)
+    assert (log.commits, log.changes) == ({PLACE: [(10, 5), (30, 7)]}, changes)
 
 
 def test_a_tombstone_ends_a_position():
