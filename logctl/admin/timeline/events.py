@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.timeline.group_log import GroupLog, covers
+from logctl.admin.timeline.onsets import late_periods
 from logctl.admin.timeline.timeline import UNKNOWN, Timeline
 from logctl.admin.timeline.words import EventKind
 from logctl.client.positions import TopicPartition
@@ -128,7 +129,7 @@ def _stops(
     """Yield each time that a partition's position was known to rest before unread records, and its next advance."""
     place, samples = timeline.places[index], timeline.samples
     advances_ms, spans = _advances_ms(log, place), log.read_spans or log.spans
-    waiting = [n for n, sample in enumerate(samples) if UNKNOWN < sample.committed[index] < sample.ends[index]]
+    waiting = [number for period in late_periods(samples, [index], 0) for number in period.numbers]
     for advance, same in groupby(waiting, key=lambda n: bisect_right(advances_ms, times_ms[n])):
         numbers = list(same)
         first, last_ms = numbers[0], times_ms[numbers[-1]]

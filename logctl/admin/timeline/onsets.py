@@ -1,20 +1,27 @@
-"""Finds in a history when the lag began to grow, and whether the writes or the reads changed at that time."""
+"""Finds in a history when a group became late, and whether the writes or the reads changed at that time.
+
+`late_periods` is the only search for an onset. The dashboard's marks, the dates of health's causes and the stalls of a
+history select from its periods.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import math
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
-from statistics import fmean, median
-from typing import Final, NamedTuple
+from statistics import fmean
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.listings.units import rate_count_text
-from logctl.admin.timeline.points import Point
+from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample
 
-_LEAST_RECORDS: Final = 20
-_COMMIT_S: Final = 7.0
-"""A group that keeps up lags by the writes since its last commit."""
-_NOISE_SHARE: Final = 0.05
-_LEAST_NOISES: Final = 3
+if TYPE_CHECKING:
+    from logctl.admin.timeline.points import OffsetHistory, Point
+
+_LATE_S: Final = 15.0
+_LATE_INTERVALS: Final = 1.5
+_LEAST_RECORDS: Final = 60
+_LEAST_SHARE: Final = 0.15
 _MOST_ONSETS: Final = 3
 """More onsets are the rhythm of a job."""
 _COMPARED_POINTS: Final = 6
@@ -29,38 +36,71 @@ class LagOnset(NamedTuple):
     reason: str
 
 
-def lag_onsets(history: Sequence[Point], commit_interval_s: float) -> list[LagOnset]:
-    """Return each time at which a level lag began a large rise. A rise that began in a gap is left out."""
-    points = [point for point in history if point.lag is not None]
-    lags = [point.lag or 0 for point in points]
-    if len(points) < 2:
-        return []
-    lowest, writes = min(lags), median(point.produce_rate or 0 for point in points)
-    noise = max(_LEAST_RECORDS, _NOISE_SHARE * (max(lags) - lowest), max(_COMMIT_S, commit_interval_s) * writes)
-    cycle = max(1, round(commit_interval_s * 1000 / (history[1].at_ms - history[0].at_ms)))
-    onsets = []
-    for _, run in groupby(range(len(lags)), key=lambda index: lags[index] > lowest + noise):
-        indexes = list(run)
-        peak = max(indexes, key=lags.__getitem__)
-        if lags[peak] < lowest + _LEAST_NOISES * noise or not (first := _first_of_rise(lags, indexes[0])):
-            continue
-        if history.index(points[first]) - history.index(points[first - 1]) <= _COMPARED_POINTS:
-            onsets.append(LagOnset(points[first].at_ms, _reason(points, first, peak, cycle)))
-    return onsets if len(onsets) <= _MOST_ONSETS else []
+class LatePeriod(NamedTuple):
+    """`numbers`: of the samples whose records waited too long. `first`: the sample at which the lag began to rise.
+    Unless `is_exact`, the period may have begun earlier. `is_over`: the group was punctual again."""
+
+    numbers: Sequence[int]
+    first: int
+    is_exact: bool
+    is_over: bool
 
 
-def _first_of_rise(lags: Sequence[int], risen: int) -> int | None:
-    """Return the first index of the rise up to `risen`, or None if the lag was rising from the start."""
+def allowed_wait_s(commit_interval_ms: int) -> float:
+    """Return the time within which a group that keeps up commits a record."""
+    return max(_LATE_S, _LATE_INTERVALS * commit_interval_ms / 1000)
+
+
+def late_periods(samples: Sequence[OffsetSample], indexes: Sequence[int], wait_s: float) -> Iterator[LatePeriod]:
+    """Yield each period in which records of these partitions were still not committed after `wait_s`. The samples are
+    evenly spaced. A gap does not end a period."""
+    steps = math.ceil(wait_s / round(samples[1].at_s - samples[0].at_s, 3))
+
+    def lags_of(sample: OffsetSample, later: OffsetSample) -> list[int]:
+        pairs = ((sample.ends[index], later.committed[index]) for index in indexes)
+        return [max(0, end - committed) for end, committed in pairs if UNKNOWN not in (end, committed)]
+
+    overdue = list(map(lags_of, samples, samples[steps:]))
+    lags = list(map(lags_of, samples, samples)) if steps else overdue
+    known = [number for number, counts in enumerate(overdue) if counts]
+    for is_late, run in groupby(known, key=lambda number: any(overdue[number])):
+        if is_late:
+            numbers = list(run)
+            first = _first_of_rise(lags, numbers[0])
+            is_exact = first > 0 and len(lags[first - 1]) >= len(overdue[numbers[0]])
+            yield LatePeriod(numbers, first, is_exact, numbers[-1] < known[-1])
+
+
+def _first_of_rise(by_partition: Sequence[Sequence[int]], risen: int) -> int:
+    """Return the first sample of the steady rise up to `risen` whose lag exceeds the level before the rise."""
+
+    def lag(number: int) -> int:
+        return sum(by_partition[number])
+
     foot = risen
-    while foot and lags[foot - 1] < lags[foot]:
+    while foot and by_partition[foot - 1] and lag(foot - 1) < lag(foot):
         foot -= 1
-    if not foot:
-        return None
-    level = max(lags[max(0, foot - _COMPARED_POINTS) : foot + 1])
-    least_step = (max(lags[risen : risen + 2]) - lags[risen - 1]) / 6
-    while lags[risen - 1] > level and lags[risen - 1] - lags[risen - 2] >= least_step:
+    if not foot and lag(0):
+        return 0
+    level = max(map(lag, range(max(0, foot - _COMPARED_POINTS), foot + 1)))
+    least_step = (max(map(sum, by_partition[risen : risen + 2])) - lag(risen - 1)) / _COMPARED_POINTS
+    while risen > foot + 1 and lag(risen - 1) > level and lag(risen - 1) - lag(risen - 2) >= least_step:
         risen -= 1
     return risen
+
+
+def lag_onsets(history: OffsetHistory) -> list[LagOnset]:
+    """Return the beginnings of the late periods with a large lag. A period that began in a long gap is left out."""
+    points, timeline, interval_ms = history.points, history.timeline, history.commit_interval_ms
+    lags = [0, *(point.lag or 0 for point in points)]  # by sample; the first sample has no point
+    least, cycle = max(_LEAST_RECORDS, _LEAST_SHARE * max(lags)), max(1, round(interval_ms / history.step_ms))
+    onsets = []
+    for period in late_periods(timeline.samples, range(len(timeline.places)), allowed_wait_s(interval_ms)):
+        peak = max(range(period.first, period.numbers[-1] + 2), key=lags.__getitem__)
+        is_dated = any(point.lag is not None for point in points[: max(0, period.first - 1)][-_COMPARED_POINTS:])
+        if is_dated and lags[peak] >= least:
+            onsets.append(LagOnset(points[period.first - 1].at_ms, _reason(points, period.first - 1, peak - 1, cycle)))
+    return onsets if len(onsets) <= _MOST_ONSETS else []
 
 
 def _reason(history: Sequence[Point], first: int, peak: int, cycle: int) -> str:

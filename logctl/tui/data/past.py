@@ -167,7 +167,7 @@ def _past(name: str, history: OffsetHistory) -> Item:
         "writes": _rounded(point.produce_rate for point in points),
         "reads": _rounded(point.commit_rate for point in points),
         "events": events,
-        "onsets": [list(onset) for onset in lag_onsets(points, history.commit_interval_ms / 1000)],
+        "onsets": [list(onset) for onset in lag_onsets(history)],
         "topics": sorted({topic for topic, _ in history.timeline.places}),
         "notes": [*(f"gap (░): {EXPLANATIONS[reason][0]}" for reason in gaps), *history.notes],
     }

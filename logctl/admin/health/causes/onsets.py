@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from itertools import pairwise, takewhile
@@ -10,6 +9,7 @@ from statistics import median_low
 from typing import Final
 
 from logctl.admin.health.causes.evidence import Backlog, Onset
+from logctl.admin.timeline.onsets import allowed_wait_s, late_periods
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -18,8 +18,6 @@ from logctl.common.errors import LogctlError
 
 _PERIODS_MS: Final = (30 * 60_000, 4 * 3_600_000)
 """The longer period is read only if the backlog fills the shorter period."""
-_LATE_S: Final = 15.0
-"""A group that keeps up commits a record within this time, at least now and then."""
 _LONG_CATCH_UP_S: Final = 60.0
 _BURST_FACTOR: Final = 3
 _STEPS_BEFORE: Final = 8
@@ -60,7 +58,7 @@ class OnsetReader:
         topics = {topic for topic, _ in places}
         for length_ms in _PERIODS_MS:
             history = group_history(cluster, backlog.group, Period(length_ms), deadline, topics, _LOG_BYTES)
-            onset = None if history.failures else onset_of(history.timeline, places)
+            onset = None if history.failures else onset_of(history.timeline, places, history.commit_interval_ms)
             if onset is None or onset.at_ms > self._onsets.get(backlog.group, onset).at_ms:
                 return
             self._onsets[backlog.group] = onset
@@ -80,22 +78,14 @@ def _is_slow(backlog: Backlog) -> bool:
     )
 
 
-def onset_of(timeline: Timeline, places: Collection[TopicPartition]) -> Onset | None:
+def onset_of(timeline: Timeline, places: Collection[TopicPartition], commit_interval_ms: int = 0) -> Onset | None:
     """Return since when the group has been late in any of these partitions, or None if it is not known to be late.
     The samples are evenly spaced, at seconds since 1970."""
     samples, indexes = timeline.samples, [index for index, place in enumerate(timeline.places) if place in places]
-    steps = math.ceil(_LATE_S / round(samples[1].at_s - samples[0].at_s, 3))
-    first, is_exact = None, False
-    for number in reversed(range(len(samples) - steps)):
-        pairs = [(samples[number + steps].committed[index], samples[number].ends[index]) for index in indexes]
-        known = [pair for pair in pairs if UNKNOWN not in pair]
-        if any(committed < end for committed, end in known):
-            first = number
-        elif known:
-            is_exact = first == number + 1 and len(known) == len(pairs)
-            break
-    if first is None:
+    periods = list(late_periods(samples, indexes, allowed_wait_s(commit_interval_ms)))
+    if not periods or periods[-1].is_over:
         return None
+    _, first, is_exact, _ = periods[-1]
     return Onset(round(samples[first].at_s * 1000), not is_exact, _burst_records(samples, indexes, first))
 
 

@@ -5,24 +5,23 @@ from random import Random
 import pytest
 
 from logctl.admin.timeline.onsets import lag_onsets
-from logctl.admin.timeline.points import Point
+from logctl.admin.timeline.points import history_of
 
 
-def history(seed, writes=lambda at_s: 100, capacity=lambda at_s: 200, commit_s=5):
+def history(seed, writes=lambda at_s: 100, capacity=lambda at_s: 200, commit_s=5, count=90):
     """Return 15 minutes in steps of 10 seconds."""
     random, points = Random(seed), []
-    end = position = committed = next_commit_s = last_end = last_committed = 0
+    end = position = committed = next_commit_s = 0
     for at_s in range(1, 901):
         end += round(writes(at_s) * random.uniform(0.8, 1.2))
         position = min(end, position + capacity(at_s))
         if at_s >= next_commit_s:
             committed, next_commit_s = position, at_s + commit_s + (random.random() < 0.2)
         if at_s % 10 == 0:
-            points.append(
-                Point(at_s * 1000, (end - last_end) / 10, (committed - last_committed) / 10, end - committed, ())
-            )
-            last_end, last_committed = end, committed
-    return points
+            points.append((at_s * 1000, end, committed))
+    times_ms, ends, positions = zip(*points[-count:], strict=True)
+    past = history_of(times_ms, {("orders", 0): ends}, {("orders", 0): positions}, None)
+    return past._replace(commit_interval_ms=commit_s * 1000)
 
 
 @pytest.mark.parametrize(
@@ -38,7 +37,7 @@ def history(seed, writes=lambda at_s: 100, capacity=lambda at_s: 200, commit_s=5
 )
 def test_the_onset_has_its_time_and_its_reason(incident, reason):
     for seed in range(30):
-        [onset] = lag_onsets(history(seed, **incident), 5)
+        [onset] = lag_onsets(history(seed, **incident))
         assert 300_000 <= onset.at_ms <= 320_000
         assert onset.reason.startswith(reason)
         assert ", and" not in onset.reason
@@ -51,5 +50,5 @@ def test_the_onset_has_its_time_and_its_reason(incident, reason):
 )
 def test_no_onset_is_invented(group):
     for seed in range(30):
-        for points in (history(seed, **group), history(seed, **group)[-20:]):
-            assert lag_onsets(points, group.get("commit_s", 5)) == []
+        for count in (90, 20):
+            assert lag_onsets(history(seed, **group, count=count)) == []
