@@ -335,7 +335,14 @@ def history(
     if not 1 << 10 <= limit <= 1 << 30:
         raise UsageError(f"--max-bytes {max_bytes} is not a size from 1KiB to 1GiB", "write a size such as 100MiB")
     past = group_history(
-        session.cluster, group, period, session.deadline, topic, int(limit), readable_plans(session.cluster)
+        session.cluster,
+        group,
+        period,
+        session.deadline,
+        topic,
+        int(limit),
+        readable_plans(session.cluster),
+        watches=True,
     )
     return history_view(past, session.cluster.cluster_id, group)
 

@@ -211,12 +211,14 @@ def history(
     A terminal gets a chart; a pipe and -o wide get a table. The figures come from the records' timestamps, so nothing
     has to run beforehand. What the cluster no longer knows is a gap with its reason. Times are in UTC.
     """
+    from logctl.admin.groups.group_history import commits_in_topics
     from logctl.admin.listings.period import parse_period
     from logctl.admin.timeline.history import topic_history
     from logctl.admin.timeline.views import history_view
 
     period = parse_period(since, until, step)
-    return history_view(topic_history(session.cluster, [topic], period, session.deadline), session.cluster.cluster_id)
+    past = topic_history(session.cluster, [topic], period, session.deadline, commits_in_topics)
+    return history_view(past, session.cluster.cluster_id)
 
 
 def _selection(

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.groups import GroupSelection
@@ -14,8 +15,18 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.listings.wording import join_names
 from logctl.admin.records.sample import Span, glance
 from logctl.admin.timeline.changes import group_filter, related_changes
+from logctl.admin.timeline.end_evidence import logged_commits, search_pasts
 from logctl.admin.timeline.events import GroupEvent
-from logctl.admin.timeline.history import first_record_ms, known_edges, partition_names, read_ends, with_remarks
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
+from logctl.admin.timeline.history import (
+    Commits,
+    checked_ends,
+    first_record_ms,
+    known_edges,
+    partition_names,
+    step_notes,
+    with_remarks,
+)
 from logctl.admin.timeline.offsets_topic import read_group_logs
 from logctl.admin.timeline.past_commits import (
     Offsets,
@@ -25,19 +36,24 @@ from logctl.admin.timeline.past_commits import (
     unstarted_partitions,
 )
 from logctl.admin.timeline.past_markers import skip_markers
-from logctl.admin.timeline.points import OffsetHistory, history_of
+from logctl.admin.timeline.points import OffsetHistory, history_of, known
 from logctl.admin.timeline.words import GapReason
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.positions import TopicPartition
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
-    from logctl.admin.timeline.group_log import GroupLog
 
 DEFAULT_MAX_BYTES: Final = 12 << 20
+_MEMBER_SUFFIX_LENGTH: Final = 37
+"""The id of a classic group's member is its client id, a hyphen and a UUID."""
+_READING_GROUPS: Final = 3
+_READING_BYTES: Final = 2 << 20
+_FOLLOWING_COMMITS: Final = 3
 
 
 def group_history(
@@ -48,9 +64,14 @@ def group_history(
     topics: Collection[str] = (),
     max_bytes: int = DEFAULT_MAX_BYTES,
     plans: Iterable[JournalledPlan] = (),
+    *,
+    watches: bool = False,
 ) -> OffsetHistory:
     """Return a group's lag, writes, reads and events, in all its present topics or in `topics`. `max_bytes` limits what
-    is read of the offsets topic. Raises NotFound if there is no such group, or the group reads no such topic."""
+    is read of the offsets topic. `watches`: wait briefly for writes to idle topics.
+
+    Raises NotFound if there is no such group, or the group reads no such topic.
+    """
     with one_reading(cluster):
         lag, failures = _present_lag(cluster, group, topics, deadline)
         present_ms, rows = now_ms(), {(row.topic, row.partition): row for row in lag.partitions}
@@ -61,19 +82,27 @@ def group_history(
         members = {group: frozenset(member.member_id for member in lag.group.members)}
         patience = deadline.at_most(deadline.left_s / 2)
         log = read_group_logs(cluster, members, times_ms, patience, max_bytes, looks_back=True).get(group)
+        is_late = patience.expired
+        if log:
+            times_ms = period.times_ms(present_ms, len(held), max(first_write_ms, begin_ms(log, present)))
+        wanted_ms = times_ms
+        times_ms, pasts = search_pasts(cluster, held, wanted_ms, present_ms, deadline)
         committed: Offsets
         if log and lag.group.kind != SHARE:
-            times_ms = period.times_ms(present_ms, len(held), max(first_write_ms, begin_ms(log, present)))
             committed = {at: [position_at(log, at, at_ms, present[at]) for at_ms in times_ms] for at in held}
         else:
             reason: GapReason = "share-group" if lag.group.kind == SHARE else "offsets-unreadable"
             committed = {place: [reason] * len(times_ms) for place in held}
         for place, offsets in committed.items():
-            if patience.expired:
+            if is_late:
                 offsets[:] = ["no-answer" if n in ("read-limit", "offsets-unreadable") else n for n in offsets]
             if times_ms[-1] == present_ms and lag.group.kind != SHARE:
                 offsets[-1] = "no-offset" if (offset := present[place]) is None else offset
-        ends, notes = read_ends(cluster, held, times_ms, committed, present_ms, deadline)
+        commits = {place: _proven_commits(log, place, times_ms, committed[place]) for place in held} if log else {}
+        ends, markers, notes = checked_ends(cluster, pasts, commits, deadline, watches=watches)
+        notes += step_notes(wanted_ms, times_ms)
+        for place, last in markers.items():
+            committed[place] = [known(offset) + 1 if offset in last else offset for offset in committed[place]]
         stable = {place: Span(first, rows[place].end or 0) for place, (first, _) in held.items()}
         if unchecked := skip_markers(committed, ends, stable, lambda spans: glance(cluster, spans, deadline).found):
             notes.append(f"the lag in {partition_names(unchecked)} may include transaction markers and aborted records")
@@ -86,16 +115,44 @@ def group_history(
     return with_remarks(_with_changes(history_of(times_ms, ends, committed, log), lag, log, plans), notes, failures)
 
 
+def _proven_commits(
+    log: GroupLog, place: TopicPartition, times_ms: Sequence[int], positions: Sequence[int | GapReason]
+) -> list[LoggedCommit]:
+    """Return the commits that were read, or else the position at which the group has rested."""
+    rests = (LoggedCommit(*pair) for pair in zip(times_ms[:-1], map(known, positions), strict=False))
+    return logged_commits(log, place) if place in log.commits else list(rests)
+
+
+def commits_in_topics(
+    cluster: Cluster, topics: Collection[str], times_ms: Sequence[int], deadline: Deadline
+) -> Commits:
+    """Return the commits of the few groups that lag least in these topics. A group that has read a partition in one or
+    two commits is left out, as such a group shows nothing about the times of writing."""
+    commits: dict[TopicPartition, list[LoggedCommit]] = {}
+    with suppress(LogctlError):
+        found = lag_of_groups(cluster, GroupSelection(), deadline, times=AgePrecision.NONE, topics=topics).groups
+        furthest = sorted(found, key=lambda lag: -sum(row.committed or 0 for row in lag.partitions))
+        members = {lag.group.name: frozenset[str]() for lag in furthest[:_READING_GROUPS]}
+        for log in read_group_logs(cluster, members, times_ms, deadline, _READING_BYTES).values():
+            for place in log.commits:
+                own = logged_commits(log, place)
+                if len({commit.offset for commit in own}) >= _FOLLOWING_COMMITS:
+                    commits.setdefault(place, []).extend(own)
+    return commits
+
+
 def _with_changes(
     history: OffsetHistory, lag: GroupLag, log: GroupLog | None, plans: Iterable[JournalledPlan]
 ) -> OffsetHistory:
     """Return the history with an event for each plan of its period that may affect the group."""
     clients = {member.client_id for member in lag.group.members}
+    earlier = (member for change in (log.changes if log else ()) for member in change.members)
+    clients.update(member[:-_MEMBER_SUFFIX_LENGTH] for member in earlier)
     is_related = group_filter(lag.group.name, (row.topic for row in lag.partitions), clients)
     began_ms = begin_ms(log, {row[:2]: row.committed for row in lag.partitions}) if log else 0
     changes = [
         GroupEvent(at_ms, "changed", neutral(text))
-        for at_ms, text in related_changes(plans, is_related, log, began_ms)
+        for at_ms, text in related_changes(plans, is_related, began_ms)
         if history.points[0].at_ms <= at_ms <= history.points[-1].at_ms
     ]
     return history._replace(events=sorted([*changes, *history.events], key=lambda event: event.at_ms))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
@@ -14,19 +13,25 @@ from logctl.common.patterns import matches
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
-    from logctl.admin.timeline.group_log import GroupLog
 
 _ONE_CLIENT: Final = re.compile(r"client-id=([\w.-]+)$")
 _ACL: Final = re.compile(r"(allow|deny) .+ ([\w-]+) on ([\w-]+) (prefix )?([\w.*-]+)(?: from \S+)?")
 _DATA_OPERATIONS: Final = ("read", "write", "all", "cluster-action", "idempotent-write")
-_PARTITION_KINDS: Final = ("partition", "replicas", "replica-dir", "move", "log")
-_ANY_CLIENT: Final = ""
+_TOPIC_KINDS: Final = (
+    "topic", "partition", "replicas", "replica-dir", "move", "log", "compaction", "tier", "record", "records",
+)  # fmt: skip
+_CLUSTER_KINDS: Final = (
+    "broker", "all", "restart", "process", "service", "engine", "security", "feature", "throttles",
+)  # fmt: skip
+_LOGIN_KINDS: Final = ("user", "token")
+_WHOLE_CLUSTER: Final = ""
+_ANY_CLIENT: Final = "clients"
 _NO_CLIENT: Final = "none"
 
 
 def affected_resources(record: JournalledPlan) -> list[str]:
     """Return what the plan affects, such as 'topic orders', 'client app' or 'acl group shop-*'. The list is empty if
-    the plan may affect any client."""
+    the plan affects the whole cluster."""
     with suppress(LookupError, TypeError, AttributeError):  # a colleague's entry may be malformed
         affected = {
             _resource(change["kind"], change["name"], change.get("before") is None)
@@ -36,9 +41,9 @@ def affected_resources(record: JournalledPlan) -> list[str]:
         }
         removals = (step for step in record.document["steps"] if step["action"] == "member.remove")
         affected.update(f"group {step['arguments']['group']}" for step in removals)
-        if affected and _ANY_CLIENT not in affected:
-            return [_NO_CLIENT] if _was_refused(record) else sorted(affected)
-    return []
+        if affected and not _was_refused(record):
+            return [] if _WHOLE_CLUSTER in affected else sorted(affected)
+    return [_NO_CLIENT]
 
 
 def _was_refused(record: JournalledPlan) -> bool:
@@ -52,11 +57,15 @@ def _resource(kind: str, name: str, is_new: bool) -> str:
         return f"client {client[1]}"
     if kind == "acl" and (acl := _ACL.fullmatch(name)):
         return _acl_resource(acl, is_new)
-    if kind in _PARTITION_KINDS:
-        return f"topic {name.partition(':')[0]}"
-    if kind == "user" and is_new:
-        return _NO_CLIENT
-    return f"{kind} {name}" if kind in ("topic", "group", "sharing") else _ANY_CLIENT
+    if kind in _TOPIC_KINDS:
+        return f"topic {name.removeprefix('of topic ').partition(':')[0]}"
+    if kind == "open-transaction":
+        return f"topic {name.rpartition('-')[0]}"
+    if kind in ("quota", "acl", "transaction") or (kind in _LOGIN_KINDS and not is_new):
+        return _ANY_CLIENT
+    if kind in _CLUSTER_KINDS:
+        return _WHOLE_CLUSTER
+    return f"{kind} {name}" if kind in ("group", "sharing") else _NO_CLIENT
 
 
 def _acl_resource(acl: re.Match[str], is_new: bool) -> str:
@@ -70,20 +79,21 @@ def _acl_resource(acl: re.Match[str], is_new: bool) -> str:
 
 
 def resource_filter(own: Collection[str], client_ids: Collection[str] = ()) -> Callable[[str], bool]:
-    """Return a test of whether a resource concerns these topics and groups. Without known ids, every client does."""
+    """Return a test of whether a resource concerns these topics, groups and client ids."""
 
     def is_related(resource: str) -> bool:
         kind, _, name = resource.partition(" ")
         if kind == "acl":
             return any(matches(entry, [name]) for entry in own)
-        return name in client_ids or not client_ids if kind == "client" else resource in own
+        return name in client_ids if kind == "client" else resource in own
 
     return is_related
 
 
 def group_filter(group: str, topics: Iterable[str], client_ids: Collection[str]) -> Callable[[str], bool]:
-    """Return a test of whether a resource concerns a group. The offsets topic does, but its ACLs do not."""
-    is_own = resource_filter({f"group {group}", *(f"topic {topic}" for topic in topics)}, client_ids)
+    """Return a test of whether a resource concerns a group. The offsets topic does, but its ACLs do not. Kafka does
+    not report a member's principal, so the changes of all users do."""
+    is_own = resource_filter({_ANY_CLIENT, f"group {group}", *(f"topic {topic}" for topic in topics)}, client_ids)
     return lambda resource: resource == f"topic {OFFSETS_TOPIC}" or is_own(resource)
 
 
@@ -92,24 +102,16 @@ def change_text(title: str, state: str, author: str) -> str:
 
 
 def related_changes(
-    plans: Iterable[JournalledPlan], is_related: Callable[[str], bool], log: GroupLog | None = None, begin_ms: int = 0
+    plans: Iterable[JournalledPlan], is_related: Callable[[str], bool], begin_ms: int = 0
 ) -> Iterator[tuple[int, str]]:
     """Yield the time in ms and the text of each plan that may affect a related resource. ACLs from before the group's
-    beginning are left out, as are quotas from after its last member left."""
-    left_ms = _left_ms(log)
+    beginning are left out."""
 
     def applies(resource: str, at_ms: int) -> bool:
-        if resource.startswith("acl ") and at_ms < begin_ms:
-            return False
-        return is_related(resource) and not (resource.startswith("client ") and at_ms > left_ms)
+        return is_related(resource) and not (resource.startswith("acl ") and at_ms < begin_ms)
 
     for record in plans:
         with suppress(ValueError):
             at_ms = round(datetime.fromisoformat(record.at).timestamp() * 1000)
             if not (resources := affected_resources(record)) or any(applies(name, at_ms) for name in resources):
                 yield at_ms, change_text(record.description, record.state, record.login or record.by)
-
-
-def _left_ms(log: GroupLog | None) -> float:
-    """Return when the last member left a group that is still empty, or else infinity."""
-    return log.changes[-1].at_ms if log and log.changes and not log.changes[-1].members else math.inf

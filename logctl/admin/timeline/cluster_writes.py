@@ -10,8 +10,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from logctl.admin.timeline.end_evidence import search_pasts
 from logctl.admin.timeline.end_search import search_times
-from logctl.admin.timeline.history import read_ends
+from logctl.admin.timeline.history import checked_ends
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
@@ -63,13 +64,17 @@ def cluster_writes(cluster: Cluster, length_ms: int, deadline: Deadline) -> Clus
         steps = max(_STEPS[0], min(_STEPS[1], _SEARCHES // max(1, len(held)), length_ms // _SHORTEST_STEP_MS))
         step_ms = length_ms // steps
         times_ms = range(present_ms - (steps + 1) * step_ms, present_ms + 1, step_ms)
-        ends, _ = read_ends(cluster, held, times_ms, {}, present_ms, deadline)
+        times_ms, pasts = search_pasts(cluster, held, times_ms, present_ms, deadline)
+        ends = checked_ends(cluster, pasts, {}, deadline).ends
     rates = {
         place: [
-            max(0, after - before) * 1000 / step_ms if isinstance(before, int) and isinstance(after, int) else None
+            max(0, after - before) * 1000 / times_ms.step
+            if isinstance(before, int) and isinstance(after, int)
+            else None
             for before, after in pairwise(past)
         ]
         for place, past in ends.items()
     }
     is_complete = not (offsets.failures or [None] in first_answers.values() or deadline.expired)
+    is_complete &= not any("no-answer" in past for past in ends.values())
     return ClusterWrites(times_ms[1:], rates, is_complete)

@@ -2,11 +2,13 @@
 
 The end at a time is the offset of the first record at or after that time. That record also answers for all later times
 up to its own timestamp. So the searches go out in three waves of growing density, and an idle partition costs one
-search. The requests of a wave are on the line together.
+search. The requests of a wave are sent together, in an order that halves the step again and again, so that the answers
+up to a deadline are evenly spaced.
 """
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
@@ -55,9 +57,15 @@ def end_of(answer: OffsetAndTimestamp | None, first: int, end: int, present_ms: 
 
 
 def search_times(
-    cluster: Cluster, places: Collection[TopicPartition], times_ms: Sequence[int], deadline: Deadline
+    cluster: Cluster,
+    places: Collection[TopicPartition],
+    times_ms: Sequence[int],
+    deadline: Deadline,
+    *,
+    may_be_slow: bool = False,
 ) -> dict[TopicPartition, Answers]:
-    """Search each partition for these ascending times. A partition is not asked again after a failure."""
+    """Search each partition for these ascending times. A partition is not asked again after a failure.
+    `may_be_slow` is as for `spots_at`."""
     count = len(times_ms)
     answers: dict[TopicPartition, Answers] = {place: [None] * count for place in places}
     failed = set(cluster.by_leader(places).get(-1, ()))
@@ -66,7 +74,7 @@ def search_times(
         return [place for place, known in answers.items() if known[index] is None and place not in failed]
 
     def search(index: int) -> None:
-        spots = spots_at(cluster, unanswered(index), max(0, times_ms[index]), False, deadline)
+        spots = spots_at(cluster, unanswered(index), max(0, times_ms[index]), False, deadline, may_be_slow=may_be_slow)
         failed.update(spots.failures)
         for place, spot in spots.found.items():
             stop = count if spot.offset < 0 else bisect_right(times_ms, spot.timestamp_ms, index + 1)
@@ -74,8 +82,8 @@ def search_times(
 
     at_once = max(1, min(_REQUESTS_AT_ONCE, _SEARCHES_AT_ONCE // max(1, len(places))))
     with suppress(LogctlError), one_reading(cluster):
-        for stride in (max(1, count), _SECOND_WAVE_STRIDE, 1):
-            wave = [index for index in range(0, count, stride) if unanswered(index)]
+        for indexes in (range(count)[:1], range(count)[::-_SECOND_WAVE_STRIDE], range(count)):
+            wave = sorted(filter(unanswered, indexes), key=lambda n: -math.gcd(count - 1 - n, 1 << count.bit_length()))
             while wave and not deadline.expired:
                 all_together(cluster, (partial(search, index) for index in wave[:at_once]))
                 del wave[:at_once]

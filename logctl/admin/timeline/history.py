@@ -2,15 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from logctl.admin.listings.period import Period
+from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import join_names
+from logctl.admin.timeline.end_evidence import (
+    Edges,
+    Pasts,
+    add_commits,
+    fetch_records,
+    search_pasts,
+    topics_of,
+    watch_growth,
+)
 from logctl.admin.timeline.end_search import search_times
+from logctl.admin.timeline.group_log import LoggedCommit
 from logctl.admin.timeline.past_commits import Offsets
-from logctl.admin.timeline.past_ends import SearchedPartition, probe_pauses
+from logctl.admin.timeline.past_ends import is_confirmed, proved_ends
 from logctl.admin.timeline.points import OffsetHistory, history_of, known
-from logctl.admin.timeline.timeline import UNKNOWN
 from logctl.admin.timeline.words import EXPLANATIONS
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
@@ -21,11 +32,27 @@ from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, LogctlError, NotFound
 from logctl.wire import errors
 
-_Edges = Mapping[TopicPartition, tuple[int, int]]
+Commits = Mapping[TopicPartition, Sequence[LoggedCommit]]
+CommitReader = Callable[[Cluster, Collection[str], Sequence[int], Deadline], Commits]
 
 
-def topic_history(cluster: Cluster, topics: Collection[str], period: Period, deadline: Deadline) -> OffsetHistory:
-    """Return the writes to these topics. Raises NotFound for a topic that does not exist."""
+class PastEnds(NamedTuple):
+    """`markers`: the offsets of the transaction markers before pauses."""
+
+    ends: Offsets
+    markers: Mapping[TopicPartition, set[int]]
+    notes: list[str]
+
+
+def topic_history(
+    cluster: Cluster,
+    topics: Collection[str],
+    period: Period,
+    deadline: Deadline,
+    read_commits: CommitReader | None = None,
+) -> OffsetHistory:
+    """Return the writes to these topics. With `read_commits`, a topic that seems idle is checked against the commits
+    of its groups, and watched for a few seconds. Raises NotFound for a topic that does not exist."""
     with one_reading(cluster):
         wanted = _partitions_of(cluster, topics, deadline)
         offsets, present_ms = edges(cluster, wanted, deadline), now_ms()
@@ -33,8 +60,14 @@ def topic_history(cluster: Cluster, topics: Collection[str], period: Period, dea
             {(topic, n): offsets.at(topic, n)[::2] for topic in wanted for n in wanted[topic]}, offsets.failures
         )
         times_ms = period.times_ms(present_ms, len(held), first_record_ms(cluster, held, period, deadline))
-        ends, notes = read_ends(cluster, held, times_ms, {}, present_ms, deadline)
-    return with_remarks(history_of(times_ms, ends, {}, None), notes, offsets.failures)
+        searched_ms, pasts = search_pasts(cluster, held, times_ms, present_ms, deadline)
+        busy = {topic for (topic, _), past in pasts.items() if past.is_live and not past.begins_idle}
+        idle = {topic for (topic, _), past in pasts.items() if past.end} - busy
+        patience = deadline.at_most(deadline.left_s / 3)
+        commits = read_commits(cluster, idle, searched_ms, patience) if read_commits and idle else {}
+        ends, _, notes = checked_ends(cluster, pasts, commits, deadline, watches=read_commits is not None)
+    notes += step_notes(times_ms, searched_ms)
+    return with_remarks(history_of(searched_ms, ends, {}, None), notes, offsets.failures)
 
 
 def _partitions_of(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, range]:
@@ -51,7 +84,7 @@ def _partitions_of(cluster: Cluster, topics: Collection[str], deadline: Deadline
 
 def known_edges(
     offsets: Mapping[TopicPartition, tuple[int | None, int | None]], failures: Mapping[str, LogctlError]
-) -> _Edges:
+) -> Edges:
     """Return the partitions whose first and end offsets are known. Raises the first failure if there are none."""
     held = {place: (first, end) for place, (first, end) in offsets.items() if first is not None and end is not None}
     if not held:
@@ -59,7 +92,7 @@ def known_edges(
     return held
 
 
-def first_record_ms(cluster: Cluster, held: _Edges, period: Period, deadline: Deadline) -> int:
+def first_record_ms(cluster: Cluster, held: Edges, period: Period, deadline: Deadline) -> int:
     """Return when the first record was written, if that was within the default period; otherwise 0."""
     if period.length_ms or period.step_ms or any(first for first, _ in held.values()):
         return 0
@@ -70,34 +103,40 @@ def first_record_ms(cluster: Cluster, held: _Edges, period: Period, deadline: De
     return first_ms if first_ms <= times_ms[-1] else 0
 
 
-def read_ends(
-    cluster: Cluster, held: _Edges, times_ms: Sequence[int], committed: Offsets, present_ms: int, deadline: Deadline
-) -> tuple[Offsets, list[str]]:
-    """Return the checked ends, and notes on them. A position in `committed` is moved past a last transaction marker."""
-    answers, no_group = search_times(cluster, held, times_ms, deadline), [UNKNOWN] * len(times_ms)
-    searched = {
-        at: SearchedPartition(*held[at], times_ms, answers[at], [*map(known, committed.get(at, no_group))])
-        for at in held
-    }
-    probes = probe_pauses(cluster, searched, deadline)
-    ends = {place: past.ends(probes[place], present_ms) for place, past in searched.items()}
-    transactional = {topic for (topic, _), found in probes.items() if any(probe.is_marker for probe in found.values())}
-    for place, offsets in committed.items():
-        markers = searched[place].last_markers(probes[place]) if place[0] in transactional else ()
-        offsets[:] = [known(offset) + 1 if offset in markers else offset for offset in offsets]
+def checked_ends(
+    cluster: Cluster, pasts: Pasts, commits: Commits, deadline: Deadline, *, watches: bool = False
+) -> PastEnds:
+    """Complete the evidence, and return the proved ends. `watches`: wait briefly for writes to idle topics."""
+    for place, past in pasts.items():
+        add_commits(past, commits.get(place, ()))
     notes = []
-    if not any(probes.values()) and any(past.wanted_probes() for past in searched.values()):
-        notes.append("no record could be fetched, so the timestamps were not checked for a backfill")
-    emptied = [
-        at for at, past in searched.items() if 0 < past.first == past.end and max(past.committed[:-1]) == UNKNOWN
-    ]
-    if emptied and any(first < end for first, end in held.values()):
-        ends |= {place: [held[place][1]] * len(times_ms) for place in emptied}
+    if not fetch_records(cluster, pasts, deadline.at_most(deadline.left_s / 2)):
+        notes.append("no record could be fetched, so the timestamps were not checked for a backfill or compaction")
+    if watches:
+        watch_growth(cluster, pasts, deadline)
+    ends: Offsets = {}
+    markers, unconfirmed = {}, set[str]()
+    for topic in topics_of(pasts):
+        ends.update(zip(topic, proved_ends(topic.values()), strict=True))
+        if any(past.markers for past in topic.values()):
+            markers.update({place: past.last_markers() for place, past in topic.items()})
+        if watches and not is_confirmed(topic.values()):
+            unconfirmed.update(at[0] for at in topic if known(ends[at][-2]) > 0 and not topic[at].commits)
+    if unconfirmed:
+        names = join_names(sorted(unconfirmed))
+        notes.append(f"no commit or new write confirms the timestamps in {names}, so a backfill would not be noticed")
+    emptied = [at for at, past in pasts.items() if 0 < past.first == past.end and not past.commits]
+    if emptied and any(past.first < past.end for past in pasts.values()):
+        ends |= {place: [pasts[place].end] * len(ends[place]) for place in emptied}
         notes.append(f"the writes leave out {partition_names(emptied)}, where all records are deleted")
-    if times_ms[-1] == present_ms:
-        for place, (_, end) in held.items():
-            ends[place][-1] = end
-    return ends, notes
+    return PastEnds(ends, markers, notes)
+
+
+def step_notes(wanted_ms: range, searched_ms: range) -> list[str]:
+    """Return a note if slow searches have made the step longer."""
+    wanted, step = duration_text(wanted_ms.step), duration_text(searched_ms.step)
+    note = f"the searches by time were slow, so the step is {step} instead of {wanted}; raise --timeout for more points"
+    return [] if wanted_ms == searched_ms else [note]
 
 
 def with_remarks(history: OffsetHistory, notes: list[str], failures: dict[str, LogctlError]) -> OffsetHistory:

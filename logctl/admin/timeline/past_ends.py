@@ -1,154 +1,215 @@
-"""The earlier ends of partitions for a history: searched by time, then checked against records and commits.
+"""Decides which earlier ends of a topic's partitions are proved. `end_evidence.py` reads the evidence.
 
-Producers set the timestamps. While live records arrive, a search is right whatever lies between them. A search can be
-wrong where it shows a pause: old records may have been written during the pause, or a record from the future may hide
-its successors. So the records around the pauses are fetched, first where most offsets depend on the answer.
+Theory of operation
+-------------------
+There is one rule: an end is shown where its lower and upper bounds meet, and is a gap elsewhere.
+
+The broker's facts always give bounds: a partition had reached every offset committed by then, and had not passed its
+present end. A search by time gives both bounds at once, but rests on the producers' timestamps. So the search is
+
+- an upper bound, unless timestamps are ahead of the time at which a commit or the present end included their records;
+- a lower bound, unless timestamps are late, or the search found a pause and the record before the pause is removed, is
+  out of order, or seems older than the period although a group was still reading up to that record.
+
+Timestamps are late if a partition grew without getting a recent timestamp, if they are often out of order, or if a
+group trails them and no record is punctual, which means seen soon after its timestamp.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
-from functools import partial
-from itertools import groupby
-from typing import Final, NamedTuple
+from bisect import bisect_left, bisect_right
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby, pairwise
+from operator import itemgetter
+from statistics import median_low
+from typing import Final
 
-from logctl.admin.timeline.end_search import Answers, end_of
+from logctl.admin.timeline.end_search import Answers
+from logctl.admin.timeline.group_log import LoggedCommit
 from logctl.admin.timeline.timeline import UNKNOWN
 from logctl.admin.timeline.words import GapReason
-from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
-from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition
-from logctl.client.reading import all_together
-from logctl.client.routing import Cluster
-from logctl.common.durations import CLOCK_SKEW_MS
-from logctl.common.errors import LogctlError
-from logctl.wire.errors import WireError
-from logctl.wire.records import check_batch, iter_batches, unchecked_records
 
+TOLERANCE_MS: Final = 10_000
+"""Allows for the differences between clocks, and for the usual interval of commits."""
 _PAUSE_MS: Final = 2000
-_PROBE_WAVES: Final = (3, 12, 48, 64, 64)
-_PROBE_BYTES: Final = 3 << 20
-_ONE_BATCH: Final = FetchOptions(max_bytes=1, partition_bytes=1)
+_SHORT_PAUSE_MS: Final = 200
+_MIXED_DESCENTS: Final = 3
+_MIXED_SHARE: Final = 0.03
+_NEWEST_RECORDS: Final = 32
 
 
-class Probe(NamedTuple):
-    """The record at an offset. `at_ms` is None if compaction has removed the record."""
-
-    at_ms: int | None
-    is_marker: bool = False
-
-
-class SearchedPartition(NamedTuple):
-    """A partition's present first and end offsets; for each time the search's answer, and a group's position or
-    UNKNOWN."""
+@dataclass
+class PartitionPast:
+    """The evidence on a partition, whose first and end offsets were read at `present_ms`."""
 
     first: int
     end: int
+    present_ms: int
     times_ms: Sequence[int]
     answers: Answers
-    committed: Sequence[int]
+    commits: Sequence[LoggedCommit] = ()
+    """The commits that exceeded all earlier commits."""
+    stamps_ms: dict[int, int] = field(default_factory=dict)
+    """The timestamps of the records that were found or fetched, by offset."""
+    fetched: set[int] = field(default_factory=set)
+    removed: set[int] = field(default_factory=set)
+    markers: set[int] = field(default_factory=set)
+    has_grown: bool = False
 
-    def wanted_probes(self) -> dict[int, int]:
-        """Return the offsets whose records would confirm a pause, each with the number of offsets in question."""
-        offsets, wanted = self._offsets(), {}
-        for offset, pause in self._pauses():
-            before = offsets[pause.start - 1] if pause.start else self.committed[0]
-            if UNKNOWN < before < offset:
-                is_marker_likely = len(pause) > 1 and self.committed[pause[-1]] == offset - 1
-                wanted[offset - 1] = self.end if is_marker_likely else offset - before
-                if not pause.start:
-                    wanted.setdefault(before - 1, offset - before)
-            after = offsets[pause.stop] if pause.stop < len(offsets) else self.end
-            if after > offset + 1:
-                wanted.setdefault(offset + 1, after - offset)
-        return {offset: weight for offset, weight in wanted.items() if self.first <= offset < self.end}
+    def __post_init__(self) -> None:
+        self.add_found(self.answers)
 
-    def ends(self, probes: Mapping[int, Probe], present_ms: int) -> list[int | GapReason]:
-        """Return the end at each time, or why the end is not known."""
-        offsets = self._offsets()
-        ends = [self._searched_end(index, present_ms) for index in range(len(offsets))]
-        for offset, pause in self._pauses():
-            if reason := self._doubt_before(offset, pause, probes):
-                for index in (index for index in pause if self.committed[index] < offset and self._is_paused(index)):
-                    ends[index] = reason
-            answer, following = self.answers[pause.start], probes.get(offset + 1)
-            if answer and following and following.at_ms and following.at_ms < answer.timestamp_ms - CLOCK_SKEW_MS:
-                for index in (index for index in pause if self.times_ms[index] > following.at_ms):
-                    ends[index] = "timestamps"
-        for index, (end, later) in enumerate(zip(ends, [*offsets[1:], self.end], strict=True)):
-            if isinstance(end, int) and end < (committed := self.committed[index]):
-                is_clock_skew = committed <= later and not self._is_paused(index)
-                ends[index] = committed if is_clock_skew else "timestamps"
-        return ends
+    def add_found(self, answers: Answers) -> None:
+        self.stamps_ms.update(answer[:2] for answer in answers if answer and answer.offset >= 0)
 
-    def last_markers(self, probes: Mapping[int, Probe]) -> set[int]:
-        """For a transactional topic, return the last offset before each pause, unless a probe found a record there."""
-        lasts = (offset - 1 for offset, _ in self._pauses())
-        return {offset for offset in lasts if offset not in probes or probes[offset].is_marker}
+    @property
+    def is_live(self) -> bool:
+        return max(self.stamps_ms.values(), default=0) >= self.present_ms - TOLERANCE_MS
 
-    def _searched_end(self, index: int, present_ms: int) -> int | GapReason:
+    @property
+    def begins_idle(self) -> bool:
+        """Whether the partition seems to have held records, and got no more, in the first two steps."""
+        return self.first < self._offsets()[0] and self.wait_ms(0) > 2 * (self.times_ms[1] - self.times_ms[0])
+
+    @property
+    def is_irregular(self) -> bool:
+        return bool(self.removed or self.descents())
+
+    def delay_ms(self, offset: int) -> int:
+        """Return the time from a record's timestamp until a commit, or else the present end, included the record."""
+        index = bisect_right(self.commits, offset, key=itemgetter(1))
+        delay_ms = (self.commits[index].at_ms if index < len(self.commits) else self.present_ms) - self.stamps_ms[
+            offset
+        ]
+        return delay_ms if offset < self.end else max(0, delay_ms)
+
+    def is_punctual(self, offset: int) -> bool:
+        return offset in self.stamps_ms and abs(self.delay_ms(offset)) <= TOLERANCE_MS
+
+    def is_trailed(self) -> bool:
+        """Return whether the commits look like those of a prompt reader of late timestamps: they leave older records
+        unread, or follow the timestamps at a constant distance. A group that merely commits rarely does neither."""
+        offsets, delays_ms = sorted(self.stamps_ms), []
+        for at_ms, committed in self.commits if len(self.commits) > 1 else ():
+            index = bisect_left(offsets, committed)
+            if index < len(offsets) and self.stamps_ms[offsets[index]] < at_ms - TOLERANCE_MS:
+                return True
+            if committed - 1 in self.stamps_ms:
+                delays_ms.append(self.delay_ms(committed - 1))
+        return bool(delays_ms) and max(delays_ms) - min(delays_ms) <= TOLERANCE_MS
+
+    def ahead(self) -> list[int]:
+        """Return the offsets of the records that existed before their timestamps."""
+        return [offset for offset in self.stamps_ms if self.delay_ms(offset) < -TOLERANCE_MS]
+
+    def descents(self) -> set[int]:
+        """Return the offsets after which the known timestamps go back."""
+        pairs = pairwise(sorted(self.stamps_ms.items()))
+        return {offset for (offset, at_ms), (_, next_ms) in pairs if next_ms < at_ms - TOLERANCE_MS}
+
+    def wait_ms(self, index: int) -> int:
+        """Return how long after one of the times the next record seems to have arrived."""
         answer = self.answers[index]
-        if (end := end_of(answer, self.first, self.end, present_ms)) != UNKNOWN:
-            return end
-        if answer is None:
-            return "no-answer"
-        if answer.timestamp_ms > present_ms + CLOCK_SKEW_MS:
-            return "timestamps"
-        return self.first if self.committed[index] >= self.first else "records-deleted"
+        return (answer.timestamp_ms if answer and answer.offset >= 0 else self.present_ms) - self.times_ms[index]
 
-    def _doubt_before(self, offset: int, pause: range, probes: Mapping[int, Probe]) -> GapReason | None:
-        """Return why the records before this offset may have been written during the pause."""
-        if (last := probes.get(offset - 1)) is None:
-            return None
-        if last.at_ms is None:
-            return "records-compacted"
-        if pause.start:
-            earlier_ms: int | None = self.times_ms[pause.start - 1]
-        else:
-            earlier_ms = probes.get(self.committed[0] - 1, last).at_ms
-        return "timestamps" if earlier_ms and last.at_ms < earlier_ms - CLOCK_SKEW_MS else None
+    def wanted_offsets(self, is_irregular: bool) -> dict[int, int]:
+        """Return the offsets whose records would prove an end, each with the number of offsets in question."""
+        offsets = [self.first, *self._offsets(), self.end]
+        wanted = {max(self.first, self.end - _NEWEST_RECORDS): _NEWEST_RECORDS, self.end - 1: 1}
+        for offset, pause in self._pauses(is_irregular):
+            is_marker_likely = len(pause) > 1 and self._reached(pause[-1]) == offset - 1
+            wanted[offset - 1] = self.end if is_marker_likely else offset - offsets[pause[0]]
+            if (following := offsets[pause[-1] + 2] - offset) > 1:
+                wanted.setdefault(offset + 1, following)
+            if not pause[0]:
+                wanted.setdefault(self._reached(0) - 1, offset - self._reached(0))
+        wanted |= {offset + 1: self.end for offset in sorted(self.ahead())[:1]}
+        unread = wanted.keys() - self.fetched - self.removed
+        return {offset: wanted[offset] for offset in unread if self.first <= offset < self.end}
+
+    def ends(self, *, is_ahead: bool, is_late: bool, is_irregular: bool) -> list[int | GapReason]:
+        """Return the end at each time, or why the bounds do not meet. The flags describe the topic."""
+        offsets, doubts = self._offsets(), self._pause_doubts(is_irregular)
+
+        def end_at(index: int, searched: int) -> int | GapReason:
+            if (reached := self._reached(index)) == self.end:
+                return reached
+            if searched == UNKNOWN:
+                return "no-answer"
+            if is_ahead or self._hides_records(index, searched):
+                return "timestamps"
+            if reached >= searched:
+                return reached
+            if searched <= self.first:
+                return "records-deleted"
+            return "timestamps" if is_late else doubts.get(index) or searched
+
+        return [end_at(index, searched) for index, searched in enumerate(offsets)]
+
+    def last_markers(self) -> set[int]:
+        """For a transactional topic, return the last offset before each pause, unless a record was fetched there."""
+        return {offset - 1 for offset, _ in self._pauses(False)} - (self.fetched - self.markers) - self.removed
+
+    def _hides_records(self, index: int, offset: int) -> bool:
+        """Return whether the record that a search found may have been written before the time of the search."""
+        if offset >= self.end:
+            return False
+        at_ms = self.stamps_ms[offset]
+        is_overtaken = self.stamps_ms.get(offset + 1, at_ms) < at_ms - TOLERANCE_MS
+        return self.delay_ms(offset) < -TOLERANCE_MS or (is_overtaken and self.wait_ms(index) > _PAUSE_MS)
+
+    def _pause_doubts(self, is_irregular: bool) -> dict[int, GapReason]:
+        """Return, by the index of a time, why the record before a pause may have been written during the pause. A
+        record that was not fetched is in doubt only in an irregular topic."""
+        in_order, newest_ms = set(), 0
+        for offset, at_ms in sorted(self.stamps_ms.items()):
+            newest_ms = max(newest_ms, at_ms)
+            if at_ms >= newest_ms - TOLERANCE_MS:
+                in_order.add(offset)
+        doubts: dict[int, GapReason] = {}
+        for offset, pause in self._pauses(is_irregular):
+            if is_irregular and offset - 1 not in in_order:
+                is_disorder = offset - 1 not in self.removed and len(in_order) < len(self.stamps_ms)
+                doubts |= dict.fromkeys(pause, "timestamps" if is_disorder else "records-compacted")
+            elif not pause[0] and self._reached(pause[-1]) > self._reached(0) and not self.is_punctual(offset - 1):
+                doubts |= dict.fromkeys(pause, "timestamps")
+        return doubts
+
+    def _reached(self, index: int) -> int:
+        count = bisect_right(self.commits, self.times_ms[index], key=itemgetter(0))
+        return self.end if self.times_ms[index] >= self.present_ms else self.commits[count - 1].offset if count else 0
 
     def _offsets(self) -> list[int]:
         return [UNKNOWN if a is None else self.end if a.offset < 0 else min(a.offset, self.end) for a in self.answers]
 
-    def _is_paused(self, index: int) -> bool:
-        answer = self.answers[index]
-        return answer is not None and (answer.offset < 0 or answer.timestamp_ms > self.times_ms[index] + _PAUSE_MS)
-
-    def _pauses(self) -> Iterator[tuple[int, range]]:
+    def _pauses(self, is_irregular: bool) -> Iterator[tuple[int, list[int]]]:
         """Yield each offset at which the partition seems to have rested, with the indexes of those times."""
-        start = 0
-        for offset, same in groupby(self._offsets()):
-            stop = start + len(list(same))
-            if self._is_paused(start):
-                yield offset, range(start, stop)
-            start = stop
+        offsets, least_ms = self._offsets(), _SHORT_PAUSE_MS if is_irregular else _PAUSE_MS
+        paused = (n for n, offset in enumerate(offsets) if offset != UNKNOWN and self.wait_ms(n) > least_ms)
+        return ((offset, list(same)) for offset, same in groupby(paused, key=offsets.__getitem__))
 
 
-def probe_pauses(
-    cluster: Cluster, searched: Mapping[TopicPartition, SearchedPartition], deadline: Deadline
-) -> dict[TopicPartition, dict[int, Probe]]:
-    """Fetch the most important of the wanted records, by offset. A record that cannot be fetched is left out."""
-    probes: dict[TopicPartition, dict[int, Probe]] = {place: {} for place in searched}
+def is_confirmed(topic: Collection[PartitionPast]) -> bool:
+    """Return whether some record of a topic is punctual."""
+    return any(past.is_punctual(offset) for past in topic for offset in past.stamps_ms)
 
-    def probe(place: TopicPartition, offset: int) -> int:
-        answer = fetch_once(cluster, [FetchCursor(place, offset)], _ONE_BATCH, deadline).answers.get(place)
-        data = (answer.records if answer else None) or b""
-        with suppress(WireError):
-            if batch := next(iter_batches(data), None):
-                header = check_batch(batch)
-                times_ms = (record.timestamp for record in unchecked_records(batch, header) if record.offset == offset)
-                probes[place][offset] = Probe(next(times_ms, None), header.is_control)
-        return len(data)
 
-    wanted = sorted(
-        (-weight, place, offset) for place, past in searched.items() for offset, weight in past.wanted_probes().items()
-    )
-    sizes = [1]
-    with suppress(LogctlError):
-        for most in _PROBE_WAVES:
-            count = 0 if deadline.expired else max(0, min(most, (_PROBE_BYTES - sum(sizes)) // max(sizes)))
-            sizes += all_together(cluster, (partial(probe, place, offset) for _, place, offset in wanted[:count]))
-            del wanted[:count]
-    return probes
+def proved_ends(topic: Collection[PartitionPast]) -> list[list[int | GapReason]]:
+    """Return for each partition of a topic its end at each time, or why the end is not known."""
+    descents, ahead = [past.descents() for past in topic], [past.ahead() for past in topic]
+    dated = sum(len(past.stamps_ms) for past in topic)
+    is_mixed = sum(map(len, descents)) >= max(_MIXED_DESCENTS, _MIXED_SHARE * dated)
+    is_ahead = any(is_mixed or n not in strays for some, strays in zip(ahead, descents, strict=True) for n in some)
+    is_trailed = any(past.is_trailed() for past in topic)
+    is_late = any(past.has_grown and not past.is_live for past in topic) or (is_trailed and not is_confirmed(topic))
+    is_irregular = any(past.is_irregular for past in topic)
+    return [
+        past.ends(is_ahead=is_ahead, is_late=is_late or (is_mixed and not _is_dense(past)), is_irregular=is_irregular)
+        for past in topic
+    ]
+
+
+def _is_dense(past: PartitionPast) -> bool:
+    """Return whether current timestamps are so frequent that late records between them do not change a search."""
+    return median_low(map(past.wait_ms, range(len(past.answers)))) <= _SHORT_PAUSE_MS

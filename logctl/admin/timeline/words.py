@@ -36,7 +36,7 @@ EXPLANATIONS: Final[dict[GapReason, tuple[str, str | None]]] = {
         "a higher min.compaction.lag.ms of the topic keeps a longer history",
     ),
     "timestamps": (
-        "the records' timestamps are not their times of writing, as after a backfill or with a wrong clock",
+        "the records' timestamps may not be their times of writing, as with event times, a backfill or a wrong clock",
         "with message.timestamp.type=LogAppendTime, the broker sets the timestamps of new records",
     ),
     "no-answer": ("a broker did not answer in time", "run `logctl cluster health`, or raise --timeout"),

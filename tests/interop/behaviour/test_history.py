@@ -12,6 +12,12 @@ from support.waiting import wait_until
 MINUTE = 60_000
 
 
+@pytest.fixture(autouse=True)
+def short_watch(monkeypatch):
+    """No test here writes while a history is read."""
+    monkeypatch.setattr("logctl.admin.timeline.end_evidence._WATCH_S", 0.05)
+
+
 def produce(cluster, topic, timestamps):
     producer = Producer({"bootstrap.servers": cluster.bootstrap})
     for timestamp in timestamps:
@@ -74,6 +80,19 @@ def test_the_earlier_lag_follows_the_commits_that_took_effect(cluster, logctl, f
     assert [gap["reason"] for gap in hidden["gaps"]] == ["offsets-unreadable"]
     assert [point["lag"] for point in hidden["points"][-2:]] == [None, 3]
     assert any(point["produce_rate"] for point in hidden["points"])
+
+
+@only(OURS, APACHE)
+def test_commits_outrank_event_times(cluster, logctl, fresh):
+    name, old_ms = fresh("replay"), int(time.time() * 1000) - 600 * MINUTE
+    logctl("topic", "create", name, "--partitions", "1")
+    with closing(Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": name})) as consumer:
+        for end in (10, 20, 30):
+            produce(cluster, name, [old_ms + end] * 10)
+            consumer.commit(offsets=[TopicPartition(name, 0, end - 1)], asynchronous=False)
+    for noun in ("group", "topic"):
+        points = logctl(noun, "history", name, "-o", "json").json["points"]
+        assert all(point["produce_rate"] is None and "timestamps" in point["gaps"] for point in points)
 
 
 @only(OURS)

@@ -8,52 +8,15 @@ from logctl.admin.listings.period import Period, parse_period
 from logctl.admin.records.sample import Span
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.past_commits import fill_quiet_partitions, position_at
-from logctl.admin.timeline.past_ends import Probe, SearchedPartition
 from logctl.admin.timeline.past_markers import skip_markers
 from logctl.admin.timeline.points import history_of
 from logctl.admin.timeline.views import history_view
 from logctl.cli.shell.output import Format, Layout, lay_out
-from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.common.errors import UsageError
 
 A, B = ("orders", 0), ("orders", 1)
 MINUTE = 60_000
 TIMES = range(100 * MINUTE, 105 * MINUTE, MINUTE)
-
-
-def ends_of(minutes, first=0, committed=(-1,) * 5):
-    """Return the ends at minutes 100 to 104 of a partition with these timestamps; None is a compacted record."""
-    stamps = {n: int(minute * MINUTE) for n, minute in enumerate(minutes) if n >= first and minute}
-    found = (next(((n, ms) for n, ms in stamps.items() if ms >= at_ms), (-1, -1)) for at_ms in TIMES)
-    past = SearchedPartition(first, len(minutes), TIMES, [OffsetAndTimestamp(*pair, 0) for pair in found], committed)
-    return past.ends({offset: Probe(stamps.get(offset)) for offset in past.wanted_probes()}, TIMES[-1])
-
-
-@pytest.mark.parametrize(
-    ("minutes", "ends"),
-    [
-        pytest.param([100.5, 100.6, 103.5], [0, 2, 2, 2, 3], id="pause"),
-        pytest.param([100, 101, 5, 5, 102, 103], [0, 1, 4, 5, 6], id="backfill amid traffic"),
-        pytest.param([100, 5, 5, 103], [0, "timestamps", "timestamps", 3, 4], id="backfill in a pause"),
-        pytest.param([100, 101, 900, 102], [0, 1, *["timestamps"] * 3], id="future"),
-        pytest.param([100, 103.5, 100.5, 102], [0, *["timestamps"] * 3, 4], id="future that has passed"),
-        pytest.param([100, None, None, 102.5], [0, *["records-compacted"] * 2, 4, 4], id="compacted"),
-    ],
-)
-def test_ends_are_checked_against_records(minutes, ends):
-    assert ends_of(minutes) == ends
-
-
-def test_deleted_records_are_a_gap_until_the_group_had_read_them():
-    assert ends_of([100, 101, 103], 2, [0, 1, 2, 2, 3]) == ["records-deleted", "records-deleted", 2, 2, 3]
-
-
-def test_a_backfill_of_an_idle_topic_is_no_old_lag():
-    assert ends_of([90, 5, 5], committed=[1, 1, 1, 3, 3]) == [*["timestamps"] * 3, 3, 3]
-
-
-def test_a_commit_far_beyond_the_end_shows_a_wrong_clock():
-    assert ends_of([100, 101, 102, 103, 104], committed=[1, 4, 4, 4, 4])[:2] == [1, "timestamps"]
 
 
 def history(commits, spans=((0, 200_000),)):
