@@ -23,10 +23,10 @@ class Player(NamedTuple):
     ignores_compaction: bool = False
 
     def watch(self, times_s: Iterable[int]) -> dict[int, Statement]:
-        """Return what one watcher says after a sample at each time."""
+        """Return what one watcher says after a sample at each time at which the group exists."""
         monitor, statements = LagMonitor(GroupSelection(), clock=lambda: at_s), {}
         monitor.is_watcher = True
-        for at_s in times_s:
+        for at_s in filter(self.recording.has_group, times_s):
             monitor.add([lag := self.recording.lag(at_s)], at_s, wall_ms(at_s))
             monitor.probe([lag], _RecordedProbes(self, at_s))
             statements[at_s] = statement_of(monitor, lag, wall_ms(at_s), is_batch_job=self.is_batch_job)

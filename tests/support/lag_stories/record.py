@@ -1,11 +1,10 @@
 """Renews the recordings of the applications in `applications.py`, which takes 21 minutes.
 
-    logctl up --data FOLDER --port 29600 --detach \\
-        -c offsets.topic.num.partitions=50 -c offsets.topic.segment.bytes=16777216
+    logctl up --data FOLDER --port 29600 --detach -c offsets.topic.num.partitions=50
     python tests/support/lag_stories/record.py DUMP 127.0.0.1:29600
 
-The cluster must be new. With that segment size, the neighbour's partition of the offsets topic is compacted within
-the run. The file DUMP gets the raw observations. Without an address, the recordings are written from an earlier dump.
+The cluster must be new. A logctl node compacts the neighbour's partition of the offsets topic about every six minutes.
+The file DUMP gets the raw observations. Without an address, the recordings are written from an earlier dump.
 """
 
 from __future__ import annotations

@@ -95,6 +95,10 @@ class Recording:
     def began_s(self, truth: str) -> float:
         return next((sample["t"] for sample in self._samples if sample.get("truth") == truth), math.inf)
 
+    def has_group(self, at_s: float) -> bool:
+        sample = self._sample(at_s)
+        return sample["state"] not in ("DEAD", "UNKNOWN") or any(sample["commit_t"])
+
     def lag(self, at_s: float) -> GroupLag:
         """Return the group as a sample with exact ages shows the group."""
         sample = self._sample(at_s)

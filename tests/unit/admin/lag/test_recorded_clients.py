@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from support.lag_stories.applications import APPLICATIONS, DURATION_S, TOPIC_OF, twin_of
 from support.lag_stories.player import Player
-from support.lag_stories.recording import Recording
+from support.lag_stories.recording import FOLDER, Recording
 from support.ordinary_site.recorded import record as site
 from support.ordinary_site.simulated.application import GROUP
 from support.ordinary_site.stories import HEALTHY, STORIES
@@ -17,6 +18,7 @@ from support.ordinary_site.stories import HEALTHY, STORIES
 IN_TIME_S = 120
 COMMAND_EVERY_S = 57
 """Nearly a minute, so that the commands meet each phase of the applications' cycles."""
+CUT_LOGS_S = (20, 100, 250, 600)
 
 
 class Fault(NamedTuple):
@@ -44,10 +46,27 @@ FAULTS = {
     "endless-rebalance": Fault("behind", "keeps rebalancing"),
     "no-longer-polls": STALLED,
     "open-transaction": BLOCKED,
+    "poison-pill": STALLED,
+    "dead-mailer": STOPPED,
+    "slow-scoring": SLOW,
+    "crashing-worker": RESTARTING,
+    "flink-fraud": STOPPED._replace(within_s=3 * APPLICATIONS["flink-fraud"].commit_s),
+    "cron-reports": STOPPED._replace(within_s=3 * APPLICATIONS["cron-reports"].cron_s),
+    "open-txn": BLOCKED,
+    "deadlock-cdc": STALLED,
+    "replay-stuck": STALLED,
+    "new-partitions": Fault("stalled", "does not read 2 partitions", 300 + IN_TIME_S),  # jobs look every five minutes
 }
+FAULTS |= {group: FAULTS[topic] for group, topic in TOPIC_OF.items() if topic in FAULTS}
+TWINS = list(map(twin_of, APPLICATIONS))
 SITE = {path.stem: path for path in Path(site.__file__).parent.glob("*.jsonl")}
-ALL = [*(story.name for story in HEALTHY if story.name in SITE), *FAULTS]
-VIEWERS = ["watcher", "watcher-without-commits", "command"]
+VIEWS = [
+    (name, viewer)
+    for name in sorted({*(story.name for story in HEALTHY if story.name in SITE), *FAULTS, *TOPIC_OF})
+    for viewer in (["command"] if name in TWINS else ["command", "watcher", "watcher-without-commits"])
+]
+"""A watcher reads the past before the offsets topic is compacted, and so sees no difference in a twin."""
+SICK_VIEWS = [view for view in VIEWS if view[0] in FAULTS]
 
 
 class Story(NamedTuple):
@@ -60,6 +79,9 @@ class Story(NamedTuple):
 
 @cache
 def story_of(name):
+    if name in TOPIC_OF:
+        recording = Recording(FOLDER / f"{name}.jsonl.xz")
+        return Story(Player(recording), recording.began_s("cycled"), recording.began_s("sick"), DURATION_S, 15)
     player = Player(Recording(SITE[name], STORIES[name].record_age_s), is_batch_job=name == "batch-job")
     return Story(player, 0, site.PLAY_AT_S if name in FAULTS else math.inf, site.DURATION_S, 5)
 
@@ -72,6 +94,18 @@ def statements(name, viewer):
     if viewer == "watcher":
         return story.player.watch(range(1, story.duration_s, story.sample_s))
     return story.player._replace(log_s=0).watch(range(1, story.duration_s, story.sample_s + 10))
+
+
+@cache
+def cut_statements(name):
+    """Return what commands say that can read only the end of the log, by their start and the seconds that they read."""
+    player, starts_s = story_of(name).player, list(statements(name, "command"))
+    return {
+        (at_s, log_s): player._replace(log_s=log_s).command(at_s)
+        for index, at_s in enumerate(starts_s)
+        for log_s in CUT_LOGS_S[index % 2 :: 2]
+        if log_s < at_s
+    }
 
 
 def word(statement):
@@ -87,20 +121,18 @@ def names(statement, fault):
 
 
 def assert_none(wrong):
-    lines = [f"{at_s} s: {word(one)} {one.warnings}: {one.judged.verdict.reason}" for at_s, one in wrong.items()]
+    lines = [f"{when}: {word(one)} {one.warnings}: {one.judged.verdict.reason}" for when, one in wrong.items()]
     if lines:
         pytest.fail("\n".join([f"wrong at {list(wrong)}", *lines]), pytrace=False)
 
 
-@pytest.mark.parametrize("viewer", VIEWERS)
-@pytest.mark.parametrize("name", ALL)
+@pytest.mark.parametrize(("name", "viewer"), VIEWS)
 def test_a_healthy_application_gets_no_warning_after_its_first_cycle(name, viewer):
     story, said = story_of(name), statements(name, viewer).items()
     assert_none({at_s: one for at_s, one in said if story.cycled_s < at_s < story.fault_s and is_alarm(one)})
 
 
-@pytest.mark.parametrize("viewer", VIEWERS)
-@pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.parametrize(("name", "viewer"), SICK_VIEWS)
 def test_a_sick_application_is_named_in_time_and_from_then_on(name, viewer):
     """A command that finds the offsets topic compacted may have no verdict."""
     story, fault = story_of(name), FAULTS[name]
@@ -110,8 +142,7 @@ def test_a_sick_application_is_named_in_time_and_from_then_on(name, viewer):
     assert_none({at_s: one for at_s, one in due.items() if not names(one, fault)})
 
 
-@pytest.mark.parametrize("viewer", VIEWERS)
-@pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.parametrize(("name", "viewer"), SICK_VIEWS)
 def test_an_incident_has_one_verdict(name, viewer):
     """A watcher also never withdraws the verdict."""
     said = {at_s: one for at_s, one in statements(name, viewer).items() if at_s >= story_of(name).fault_s}
@@ -119,6 +150,23 @@ def test_an_incident_has_one_verdict(name, viewer):
     if alarms and viewer != "command":
         alarms = {at_s: one for at_s, one in said.items() if at_s >= min(alarms)}
     assert_none({at_s: one for at_s, one in alarms.items() if word(one) != FAULTS[name].word})
+
+
+@pytest.mark.parametrize("name", TWINS)
+def test_a_log_that_is_cut_short_or_compacted_gives_the_same_verdict_or_none(name):
+    player, said, whole = story_of(name).player, dict(cut_statements(name)), dict(statements(name, "command"))
+    for at_s in filter(player.recording.is_log_compacted, whole):
+        said[at_s, "compacted"], whole[at_s] = whole[at_s], player._replace(ignores_compaction=True).command(at_s)
+    said = {(*when, word(whole[when[0]])): one for when, one in said.items()}
+    assert_none({when: one for when, one in said.items() if word(one) not in (None, when[-1])})
+
+
+@pytest.mark.parametrize("name", [name for name, fault in FAULTS.items() if fault.title])
+def test_health_lists_a_late_sick_group_however_little_of_the_log_is_read(name):
+    said = {(at_s, "all"): one for at_s, one in statements(name, "command").items()}
+    said |= cut_statements(name) if name in TWINS else {}
+    due_s = story_of(name).fault_s + FAULTS[name].within_s
+    assert_none({when: one for when, one in said.items() if when[0] >= due_s and not one.causes})
 
 
 @pytest.mark.parametrize("every_s", [5, 10, 15, 20])
