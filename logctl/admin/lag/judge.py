@@ -343,8 +343,9 @@ class _Judge:
             "never-committed": entry.committed is None,
             "restarting": position.is_restarting,
             "stuck-partition": position.overtaken > 1,
+            "stuck-consumer": True,
         }
-        progress = next((kind for kind, fits in kinds.items() if fits), "stuck-consumer")
+        progress = max(kinds, key=kinds.__getitem__)
         span, unread = duration_text(still_s * 1000), counted(self._unread(entry), "record")
         reason = f"the committed offset has not moved for {span}, with {unread} unread"
         if entry.committed is None:

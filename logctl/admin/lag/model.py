@@ -61,7 +61,7 @@ class LagModel:
         for lag in lags:
             if lag.group.kind != SHARE:
                 name = lag.group.name
-                evidence = self.evidence[name] = absent.pop(name, None) or LagEvidence(lag, at_s)
+                evidence = self.evidence[name] = absent.pop(name) if name in absent else LagEvidence(lag, at_s)
                 add_sample(evidence, at_s, now_ms, lag, follows_gap=name in self.unread)
         self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < HISTORY_S}
         self.evidence |= {name: absent[name] for name in self.unread}
