@@ -40,9 +40,9 @@ def commit_interval_s(evidence: LagEvidence) -> float:
 
 def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
     """Return the longest wait that a partition has had twice, or without any short wait, or before a job's last run."""
-    waits = [
-        wait for wait in evidence.long_waits.get(place, ()) if evidence.samples[-1].at_s - wait.at_s < _WAITS_KEPT_S
-    ]
+    if place not in evidence.long_waits:
+        return 0.0
+    waits = [wait for wait in evidence.long_waits[place] if evidence.samples[-1].at_s - wait.at_s < _WAITS_KEPT_S]
     is_prompt = place in evidence.prompt
     recurring_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if len(waits) == 1 or not wait.is_minimum)])[
         -1 - is_prompt

@@ -430,7 +430,7 @@ class _Judge:
         is_read = self._is_running and verdict.word not in ("stalled", "stopped")
         commit_rate = is_read * max(0, end.committed[column] - begin.committed[column]) / pace.reads_s
         produce_rate = max(0, last.written[column] - first.written[column]) / (last.at_s - first.at_s)
-        verdict = LagVerdict(verdict.word, verdict.reason, commit_rate, produce_rate, *verdict[4:])
+        verdict = _rated(verdict, commit_rate, produce_rate)
         if verdict.word in ("rewinding", "expired") and not self._rows[column].skipped:
             gains = pace.gain > 0
             return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
@@ -468,6 +468,12 @@ def _outside_log(entry: PartitionLag) -> LagVerdict | None:
         reason = f"the committed offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"
         return LagVerdict("out-of-range", reason)
     return None
+
+
+@lru_cache(maxsize=256)
+def _rated(verdict: LagVerdict, commit_rate: float, produce_rate: float) -> LagVerdict:
+    """Return the verdict with these rates. The many quiet partitions share one result."""
+    return LagVerdict(verdict.word, verdict.reason, commit_rate, produce_rate, *verdict[4:])
 
 
 @lru_cache(maxsize=4096)

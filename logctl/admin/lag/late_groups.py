@@ -48,7 +48,8 @@ def _lacks_past(evidence: LagEvidence) -> bool:
 
 def _is_late(evidence: LagEvidence) -> bool:
     """Return whether the group has unread records that are not new, and its samples cover less than its past."""
-    old_ms = evidence.now_ms - _NEW_S * 1000
+    step_s = evidence.samples[-1].at_s - evidence.samples[-2:][0].at_s  # estimated ages are only this exact
+    old_ms = evidence.now_ms - max(_NEW_S, 2 * step_s) * 1000
     return evidence.samples[-1].at_s - evidence.watched_s < PAST_S and any(
         has_waited(row, old_ms) or not row.member for row in evidence.lag.partitions if row.lag or row.is_unmeasured
     )

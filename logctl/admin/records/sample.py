@@ -135,7 +135,7 @@ def first_batches(
     cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline, max_bytes: int = 1
 ) -> dict[TopicPartition, SampledRecords]:
     """Return the samples that the first batch completes, or the second, since the first may be a transaction marker.
-    A batch above `max_bytes` arrives only for one partition of each leader. A failure is neither retried nor reported."""
+    Each leader returns at most one batch above `max_bytes`. A failure is neither retried nor reported."""
     pending = {place: _Open(span) for place, span in wanted.items()}
     for _ in range(2):
         cursors = [

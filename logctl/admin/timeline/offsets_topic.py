@@ -36,7 +36,7 @@ from logctl.wire.errors import WireError
 from logctl.wire.offsets_topic import partition_for
 from logctl.wire.primitives import MalformedMessage
 
-_FETCH: Final = FetchOptions(max_bytes=16 << 20, partition_bytes=4 << 20)
+_FETCH: Final = FetchOptions(max_bytes=4 << 20, partition_bytes=4 << 20)
 _SPARE_BYTES: Final = 2048
 _SIZE_MARGIN: Final = 1.1
 _PORTIONS: Final = 32
