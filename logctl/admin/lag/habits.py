@@ -43,8 +43,8 @@ def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
     if place not in evidence.long_waits:
         return 0.0
     waits = [wait for wait in evidence.long_waits[place] if evidence.samples[-1].at_s - wait.at_s < _WAITS_KEPT_S]
-    is_prompt = place in evidence.prompt
-    recurring_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if len(waits) == 1 or not wait.is_minimum)])[
+    is_prompt, is_only_clue = place in evidence.prompt, (len(waits), evidence.logged_interval_s) == (1, 0)
+    recurring_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if is_only_clue or not wait.is_minimum)])[
         -1 - is_prompt
     ]
     left_s, members = evidence.memberships[-1]
@@ -93,7 +93,7 @@ def rebalancing_since_s(evidence: LagEvidence) -> float:
     rebalancing_s = held_s = longest_s = 0.0
     for later, sample in pairwise(reversed(samples)):
         if later.is_rebalancing:
-            from_s, step_s = sample.at_s, later.at_s - sample.at_s
+            from_s, step_s = later.at_s, later.at_s - sample.at_s
             held_s = (held_s + step_s) * (sample.is_rebalancing and sample.committed == later.committed)
             rebalancing_s, longest_s = rebalancing_s + step_s, max(longest_s, held_s)
         elif from_s - later.at_s >= _SETTLED_S:

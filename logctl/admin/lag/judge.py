@@ -32,7 +32,7 @@ from logctl.admin.lag import habits
 from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
 from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_points, pace_of
 from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
-from logctl.admin.lag.verdict import MAX_POLL_S, SEVERITY, LagVerdict
+from logctl.admin.lag.verdict import MAX_POLL_S, LagVerdict
 from logctl.admin.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
@@ -184,7 +184,7 @@ class _Judge:
         from_s, is_restarting = self._start_of_consumer(standstill.suspected_s)
         if self._is_running and (leftover := self._topics[entry.topic].leftover):
             age_s = evidence.timeline.age_s(column, offset + leftover)
-            from_s = max(from_s, now_s - age_s)
+            from_s = max(from_s, now_s - min(2 * age_s, age_s + self._interval_s))  # the interval includes the filling
         overtaken, first_s = 0, self._samples[0].at_s
         for after_s, at_s, arrival_s in commits():
             if arrival_s < min(after_s + SLACK_S - self._allowance_s, max(from_s, first_s) + SLACK_S):
@@ -228,12 +228,11 @@ class _Judge:
         points = lag_points(self._samples, columns, max(self._now_s - HISTORY_S, evidence.gap_s, self._started_s))
         if earlier and self._now_s - evidence.gap_s < 2 * trend_s:
             return earlier if points[-1].lag >= _RECOVERED_SHARE * points[0].lag else None
-        if not slow_word(points, trend_s, was_slow=True):
+        if not slow_word(points, trend_s, bool(earlier)):
             return None
         uncommitted = sum(self._topics[position.entry.topic].leftover for position in positions)
         points = [point._replace(end=point.end - uncommitted) for point in points]
-        words = (slow_word(points, factor * trend_s, bool(earlier)) for factor in (1, 2, 4))
-        return max(words, key=SEVERITY.__getitem__)
+        return slow_word(points, trend_s, bool(earlier))
 
     @cached_property
     def _started_s(self) -> float:
@@ -316,7 +315,9 @@ class _Judge:
         still_s = position.suspected_s if evidence.has_past else position.still_s
         is_confirmed, unread = still_s >= position.patience_s, self._unread(entry)
         if entry.committed is None and not (is_confirmed and max(self._samples[-1].committed) > UNKNOWN):
-            return _NO_COMMIT
+            return (
+                _NO_COMMIT._replace(progress="overdue") if evidence.standstills[entry[:2]].lacks_rhythm else _NO_COMMIT
+            )
         if is_confirmed or self._group.members:
             return _stopped(unread, still_s, True)._replace(progress="lag-growing" if self._is_written else None)
         if (
@@ -398,7 +399,9 @@ class _Judge:
         return self._undecided(position, reason, "lag-growing")._replace(aging=aging)
 
     def _undecided(self, position: _Position, reason: str, progress: Progress | None = None) -> LagVerdict:
-        is_late = position.suspected_s >= 0.75 * self._patience_s or position.overtaken > 1
+        standstill = self._evidence.standstills[position.entry[:2]]
+        may_be_old = standstill.lacks_rhythm and standstill.step is None
+        is_late = may_be_old or position.suspected_s >= 0.75 * self._patience_s or position.overtaken > 1
         reason = f"{counted(self._unread(position.entry), 'record')} unread; {reason}"
         progress = "overdue" if is_late else progress
         return LagVerdict(None, reason, still_s=position.still_s, progress=progress, is_pending=True)

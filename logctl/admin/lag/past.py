@@ -89,7 +89,8 @@ def _add_waits(
     moves = [next(same) for _, same in groupby(log.commits.get(place, ()), attrgetter("offset"))]
     while moves and moves[-1].offset != first.committed[index]:
         moves.pop()  # committed after the first sample
-    from_s, offset = known_s, UNKNOWN
+    joined = evidence.memberships[1:2] if evidence.lag.group.members else []  # a job's records wait for its run
+    from_s, offset = max([known_s, *(entry.at_s for entry in joined)]), UNKNOWN
     for at_ms, following in moves:
         at_s = evidence.time_s(at_ms)
         if following < offset:

@@ -74,7 +74,7 @@ def _follow_positions(
         step = max(0, committed[index]) - (old.committed or 0)
         if step:
             wait = Wait(at_s, at_s - standstill.since_s, standstill.step is None) if standstill else Wait(at_s, 0.0)
-            waits_s.append(0.0 if wait.is_minimum else wait.seconds)
+            waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
             evidence.add_wait(place, wait)
             _add_move(evidence, index, old, step)
         if entry.committed is None and (entry.member or place in first_ends or not evidence.lag.group.members):

@@ -90,11 +90,15 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
         rises = all(map(lt, lags, lags[1:])) and lags[-2] - lags[0] >= growth / 10  # not by one pause
         if growth >= _FEWEST_RECORDS and (was_slow or rises):
             return "falling-behind"
-        if growth >= -_CHANCE[was_slow] * written and (was_slow or min(lags) >= _LEVEL * max(lags)):
+        if growth < -_CHANCE[True] * written:
+            return None
+        if was_slow or (growth >= -_CHANCE[False] * written and min(lags) >= _LEVEL * max(lags)):
             return "behind"
-    is_long = last.at_s - backlogged[0].at_s >= _LONG_TREND_S
-    has_grown = last.lag >= latest_until(lows, last.at_s - _LONG_TREND_S).lag
-    return "falling-behind" if is_long and has_grown and _floor_growth(backlogged) >= _FEWEST_RECORDS else None
+    chance = _CHANCE[was_slow] * (last.end - backlogged[0].end) / 2
+    growth = min(_floor_growth(backlogged), last.lag - latest_until(lows, last.at_s - _LONG_TREND_S).lag)
+    if last.at_s - backlogged[0].at_s < _LONG_TREND_S or growth < -chance:
+        return None
+    return "falling-behind" if growth >= max(chance, _FEWEST_RECORDS) else "behind"
 
 
 def _left_backlog(points: Sequence[LagPoint], before: LagPoint, low: LagPoint) -> bool:

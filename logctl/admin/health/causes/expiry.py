@@ -76,7 +76,8 @@ def _by_time(entry: PartitionLag, verdict: LagVerdict, limit_ms: int, now_ms: in
     if left_ms > notice_ms(limit_ms):
         return None
     is_in_time = verdict.catch_up_s is not None and left_ms > verdict.catch_up_s * 1000
-    if verdict.aging and not verdict.never and (is_in_time or age_ms > 2 * limit_ms):
+    is_reading = verdict.progress == "delayed" or (verdict.aging and not verdict.never)
+    if is_reading and (is_in_time or age_ms > 2 * limit_ms):
         return None  # the group is done in time, or the records were that old when they were written
     longer = {"retention.ms": duration_setting(3 * max(limit_ms, age_ms))}
     return ExpiryThreat(entry.topic, left_ms, duration_text(limit_ms), longer)

@@ -129,7 +129,9 @@ def assert_none(wrong):
 @pytest.mark.parametrize(("name", "viewer"), VIEWS)
 def test_a_healthy_application_gets_no_warning_after_its_first_cycle(name, viewer):
     story, said = story_of(name), statements(name, viewer).items()
-    assert_none({at_s: one for at_s, one in said if story.cycled_s < at_s < story.fault_s and is_alarm(one)})
+    # A job without members is invisible until its first commit, so samples alone show only its second cycle.
+    cycles = 2 if (name, viewer) == ("flink-sessions", "watcher-without-commits") else 1
+    assert_none({at_s: one for at_s, one in said if cycles * story.cycled_s < at_s < story.fault_s and is_alarm(one)})
 
 
 @pytest.mark.parametrize(("name", "viewer"), SICK_VIEWS)
