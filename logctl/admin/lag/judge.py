@@ -21,8 +21,8 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Sequence
-from functools import cache, cached_property, lru_cache
+from collections.abc import Collection, Iterator, Sequence
+from functools import cached_property, lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -96,11 +96,11 @@ class _Position(NamedTuple):
     is_restarting: bool = False
 
 
-class _Topic:
-    """The habits of a group in one topic."""
+class _Partitions:
+    """What a group's commits show in some partitions: those of a topic, or of a consumer."""
 
-    def __init__(self, evidence: LagEvidence) -> None:
-        self._timeline, self.columns = evidence.timeline, list[int]()
+    def __init__(self, evidence: LagEvidence, columns: Sequence[int] = ()) -> None:
+        self._timeline, self.columns = evidence.timeline, list(columns)
 
     @cached_property
     def leftover(self) -> int:
@@ -145,9 +145,9 @@ class _Judge:
             for column in columns
             if min(before.committed[column], last.committed[column], last.ends[column]) > UNKNOWN
         ]
-        commits = cache(lambda: list(commits_in(evidence.timeline, columns)))
+        consumer = _Partitions(evidence, columns)
         standing = (column for column in columns if self._rows[column][:2] in evidence.standstills)
-        positions = {column: self._position(column, commits) for column in standing}
+        positions = {column: self._position(column, consumer) for column in standing}
         pace = slow = None
         if measured:
             pace = pace_of(evidence, measured, self._interval_s, self._allowance_s)
@@ -165,13 +165,13 @@ class _Judge:
     # -- figures -------------------------------------------------------------------------------------------------------
 
     @cached_property
-    def _topics(self) -> dict[str, _Topic]:
-        topics = {topic: _Topic(self._evidence) for topic in {entry.topic for entry in self._rows}}
+    def _topics(self) -> dict[str, _Partitions]:
+        topics = {topic: _Partitions(self._evidence) for topic in {entry.topic for entry in self._rows}}
         for column, entry in enumerate(self._rows):
             topics[entry.topic].columns.append(column)
         return topics
 
-    def _position(self, column: int, commits: Callable[[], list[Commit]]) -> _Position:
+    def _position(self, column: int, consumer: _Partitions) -> _Position:
         evidence, entry, now_s = self._evidence, self._rows[column], self._now_s
         standstill = evidence.standstills[entry[:2]]
         offset = evidence.first_ends.get(entry[:2], entry.aged_offset)
@@ -186,7 +186,7 @@ class _Judge:
             age_s = evidence.timeline.age_s(column, offset + leftover)
             from_s = max(from_s, now_s - min(2 * age_s, age_s + self._interval_s))  # the interval includes the filling
         overtaken, first_s = 0, self._samples[0].at_s
-        for after_s, at_s, arrival_s in commits():
+        for after_s, at_s, arrival_s in consumer.commits:
             if arrival_s < min(after_s + SLACK_S - self._allowance_s, max(from_s, first_s) + SLACK_S):
                 from_s, overtaken = max(from_s, at_s), 0
             overtaken += arrival_s > from_s
@@ -209,8 +209,11 @@ class _Judge:
             return self._patience_s
         if standstill.lacks_rhythm:
             return MAX_PATIENCE_S
-        moves_s = [commit.at_s for commit in self._topics[entry.topic].commits]
-        if entry.committed is None and not entry.member and min(moves_s, default=math.inf) < standstill.suspected_s:
+        if (
+            entry.committed is None
+            and not entry.member
+            and any(commit.at_s < standstill.suspected_s for commit in self._topics[entry.topic].commits)
+        ):
             return max(self._patience_s, _DISCOVERY_S + self._interval_s + SLACK_S)
         if rhythm_s > self._allowance_s:
             return min(MAX_PATIENCE_S, max(self._patience_s, _LATE * rhythm_s + self._allowance_s))

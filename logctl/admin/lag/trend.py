@@ -84,10 +84,10 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
         return None
     lows = [point for _, point in pairs]
     last, steps = lows[-1], _steps(lows, span_s)
-    if steps and (was_slow or _is_written_steadily(points, span_s)):
+    if steps and (was_slow or (steps[-2].at_s >= backlogged[0].at_s and _is_written_steadily(points, span_s))):
         lags = [step.lag for step in steps]
         growth, written = last.lag - lags[0], last.end - steps[0].end
-        rises = all(map(lt, lags, lags[1:])) and lags[-2] - lags[0] >= growth / 10  # not by one pause
+        rises = all(map(lt, lags, lags[1:]))
         if growth >= _FEWEST_RECORDS and (was_slow or rises):
             return "falling-behind"
         if growth < -_CHANCE[True] * written:

@@ -73,14 +73,13 @@ class Timeline:
         `end` lies behind the offset, and was read at `at_s`, after the last sample."""
         if not self.samples or self.samples[0].ends[index] > offset:
             return None
-        for sample in reversed(self.samples):
-            earlier = sample.ends[index]
-            if not UNKNOWN < earlier <= end:
-                break
-            if earlier <= offset:
-                return sample.at_s + (at_s - sample.at_s) * (offset + 1 - earlier) / (end + 1 - earlier)
-            end, at_s = earlier, sample.at_s
-        return None
+        number = bisect_right(self.samples, offset, key=lambda sample: sample.ends[index])
+        before = self.samples[number - 1]
+        if self.samples[-1].ends[index] > end or (earlier := before.ends[index]) == UNKNOWN:
+            return None
+        for after in self.samples[number : number + 1]:
+            end, at_s = after.ends[index], after.at_s
+        return before.at_s + (at_s - before.at_s) * (offset + 1 - earlier) / (end + 1 - earlier)
 
     def _rearrange(self, places: Sequence[TopicPartition]) -> None:
         """Bring the samples into the order of these partitions."""
