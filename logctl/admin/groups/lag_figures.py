@@ -98,6 +98,10 @@ class PartitionLag(NamedTuple):
         return self.lag is None and (self.log_end is None or self.log_end != self.start)
 
     @property
+    def may_lag(self) -> bool:
+        return bool(self.lag) or self.is_unmeasured
+
+    @property
     def may_be_markers(self) -> bool:
         """Return whether the lag is small enough to consist of transaction markers, and no record was fetched."""
         return self.oldest_offset is None and self.reported is None and 0 < (self.lag or 0) <= 2 and not self.lost

@@ -187,7 +187,7 @@ class _Judge:
             from_s = max(from_s, now_s - min(2 * age_s, age_s + self._interval_s))  # the interval includes the filling
         overtaken, first_s = 0, self._samples[0].at_s
         for after_s, at_s, arrival_s in consumer.commits:
-            if arrival_s < min(after_s + SLACK_S - self._allowance_s, max(from_s, first_s) + SLACK_S):
+            if arrival_s < min(after_s - self._allowance_s, max(from_s, first_s) + SLACK_S):
                 from_s, overtaken = max(from_s, at_s), 0
             overtaken += arrival_s > from_s
         still_s, patience_s = now_s - max(since_s, from_s), self._patience_in(entry, standstill, rhythm_s, overtaken)
@@ -379,14 +379,16 @@ class _Judge:
             reason = f"the committed offset went back from {rewinds[-1].from_offset} to {entry.committed}"
             return LagVerdict("rewinding", reason, progress="repeating" if len(rewinds) >= _REPEATS else None)
         if entry.committed is None:
-            return self._undecided(position, "the group has never committed", "never-committed")
+            return self._undecided(
+                position, "the group has never committed, with at least {} unread", "never-committed"
+            )
         if not slow and self._keeps_up(position):
             return _KEEPS_UP
         if self._allowance_s < position.rhythm_s >= position.age_s - self._allowance_s:
             reason = f"the consumer usually commits here after {_text(position.rhythm_s)}"
             return LagVerdict("ok", reason, progress="delayed")
         if pace is None:
-            return self._undecided(position, "a lag trend needs more than one sample")
+            return self._undecided(position, "{} unread; a lag trend needs more than one sample")
         if (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
             reason = f"the consumer usually reads {_text(self._topics[entry.topic].delays_s[0])} late"
             return LagVerdict("ok", reason, progress="delayed")
@@ -394,18 +396,19 @@ class _Judge:
         if slow:
             return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(pace.lag, "record")), never=True, aging=aging)
         if position.suspected_s > self._allowance_s or pace.gain + pace.write_rate <= 0:
-            reason = f"{duration_text(still_s * 1000)} without progress is too short to count as stalled"
+            reason = f"{{}} unread; {duration_text(still_s * 1000)} without progress is too short to count as stalled"
             return self._undecided(position, reason)
         if pace.gain > 0:
             return _catching_up(column, pace)._replace(aging=aging)
-        reason = "the lag grows, but not yet for longer than a burst of records explains"
+        reason = "{} unread; the lag grows, but not yet for longer than a burst of records explains"
         return self._undecided(position, reason, "lag-growing")._replace(aging=aging)
 
     def _undecided(self, position: _Position, reason: str, progress: Progress | None = None) -> LagVerdict:
+        """Return no verdict. `reason` has a place for the number of unread records."""
         standstill = self._evidence.standstills[position.entry[:2]]
         may_be_old = standstill.lacks_rhythm and standstill.step is None
         is_late = may_be_old or position.suspected_s >= 0.75 * self._patience_s or position.overtaken > 1
-        reason = f"{counted(self._unread(position.entry), 'record')} unread; {reason}"
+        reason = reason.format(counted(self._unread(position.entry), "record"))
         progress = "overdue" if is_late else progress
         return LagVerdict(None, reason, still_s=position.still_s, progress=progress, is_pending=True)
 

@@ -43,7 +43,7 @@ class PastReader:
 
 
 def _lacks_past(evidence: LagEvidence) -> bool:
-    return not evidence.has_past and any(row.lag or row.is_unmeasured for row in evidence.lag.partitions)
+    return not evidence.has_past and any(row.may_lag for row in evidence.lag.partitions)
 
 
 def _is_late(evidence: LagEvidence) -> bool:
@@ -51,7 +51,7 @@ def _is_late(evidence: LagEvidence) -> bool:
     step_s = evidence.samples[-1].at_s - evidence.samples[-2:][0].at_s  # estimated ages are only this exact
     old_ms = evidence.now_ms - max(_NEW_S, 2 * step_s) * 1000
     return evidence.samples[-1].at_s - evidence.watched_s < PAST_S and any(
-        has_waited(row, old_ms) or not row.member for row in evidence.lag.partitions if row.lag or row.is_unmeasured
+        has_waited(row, old_ms) or not row.member for row in evidence.lag.partitions if row.may_lag
     )
 
 

@@ -55,7 +55,7 @@ class ClusterProbes:
 
     def read_ahead(self, lags: Sequence[GroupLag]) -> PastReading | None:
         """In a reading, begin to read the pasts of a few lagging groups, before their ages are known."""
-        lagging = [lag for lag in lags if any(row.lag or row.is_unmeasured for row in lag.partitions)]
+        lagging = [lag for lag in lags if any(row.may_lag for row in lag.partitions)]
         if self._cluster.reading is None or not lagging:
             return None
         from logctl.admin.lag.past_reading import PastReading, are_few

@@ -44,7 +44,7 @@ def short_past(lag: GroupLag, log: GroupLog, ends: EarlierEnds, now_ms: int) -> 
         is_idle = all(row.end in (row.start, ends[row[:2]][PAST_S]) for row in rows)
         return past_of(lag, log, ends, now_ms, SHORT_S, [PAST_S]) if is_idle else None
     new_ms = now_ms - (1.2 * (pattern_of(log).interval_s or 0.0) + SLACK_S) * 1000
-    late = (row for row in rows if (row.lag or row.is_unmeasured) and has_waited(row, new_ms))
+    late = (row for row in rows if row.may_lag and has_waited(row, new_ms))
     if all(_is_trailing(row, log, ends[row[:2]], now_ms) for row in late):
         return past_of(lag, log, ends, now_ms, SHORT_S, SHORT_AGES_S[1:])
     return None

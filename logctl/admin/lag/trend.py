@@ -24,6 +24,7 @@ _CALM_SAMPLES_KEPT: Final = 16
 _LONG_STEP_S: Final = 12.0
 _FEWEST_RECORDS: Final = 10
 """A queue of fewer records can form by chance."""
+_UNEVEN: Final = 3
 _LEVEL: Final = 0.8
 _CHANCE: Final = {False: 0.02, True: 0.1}
 """The share of the new records by which a level lag can fall by chance, before and after a verdict."""
@@ -84,10 +85,10 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
         return None
     lows = [point for _, point in pairs]
     last, steps = lows[-1], _steps(lows, span_s)
-    if steps and (was_slow or (steps[-2].at_s >= backlogged[0].at_s and _is_written_steadily(points, span_s))):
+    if steps and (was_slow or _is_written_steadily(points, span_s)):
         lags = [step.lag for step in steps]
         growth, written = last.lag - lags[0], last.end - steps[0].end
-        rises = all(map(lt, lags, lags[1:]))
+        rises = all(map(lt, lags, lags[1:])) and lags[-2] - lags[0] >= growth / 10  # not by one pause
         if growth >= _FEWEST_RECORDS and (was_slow or rises):
             return "falling-behind"
         if growth < -_CHANCE[True] * written:
@@ -123,7 +124,7 @@ def _is_written_steadily(points: Sequence[LagPoint], span_s: float) -> bool:
     """Return whether no part of the span has far fewer new records than the others."""
     steps = pairwise(_steps(points, span_s))
     rates = [(later.end - earlier.end) / (later.at_s - earlier.at_s) for earlier, later in steps]
-    return min(rates, default=0) * _STEPS > max(rates, default=0)
+    return min(rates, default=0) * _UNEVEN > max(rates, default=0)
 
 
 def _floor_growth(lows: Sequence[LagPoint]) -> int:

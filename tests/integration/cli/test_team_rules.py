@@ -49,7 +49,7 @@ def publish(operator, text=PROTECTION, flag="-y", code=0):
 
 
 def take_offline(monkeypatch):
-    monkeypatch.setattr(DocumentTable, "refresh", lambda table, cluster: leaderless([table.place]))
+    monkeypatch.setattr(DocumentTable, "refresh", lambda table, *_: leaderless([table.place]))
 
 
 def test_published_rules_bind_a_new_home(ann, job, address, monkeypatch):

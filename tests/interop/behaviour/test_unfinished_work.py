@@ -142,7 +142,7 @@ def test_a_killed_trigger_is_restored_or_closed(site, fresh, is_closed, monkeypa
     assert "logctl compact restore" in site.remedies()
     assert site.operator.json("state", "export", "--topic", topic)["topics"][0]["configs"] == own
     with monkeypatch.context() as offline:
-        offline.setattr(DocumentTable, "refresh", lambda table, _: leaderless([table.place]))
+        offline.setattr(DocumentTable, "refresh", lambda table, *_: leaderless([table.place]))
         site.operator("compact", "restore", topic, "-y", code=5)
     if is_closed:
         assert "does not remove the temporary settings" in site.operator("audit", "close", plan_id, "-y").err

@@ -7,9 +7,6 @@ from support.ordinary_site.simulated.application import JAVA
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steadily_slower
 from support.ordinary_site.simulated.watcher import Watcher
 
-LATE_SEEDS = [838]
-"""These miss the goal: several samples in a row miss the members of a crash loop, which looks like a single restart."""
-
 
 def false_warning(play, seed):
     watcher = Watcher(play, seed)
@@ -56,4 +53,4 @@ def test_a_thousand_seeds():
     checks = [*((false_warning, play) for play in HEALTHY), *((missed_fault, story) for story in SICK)]
     turns = (checks[seed % len(checks)] for seed in range(1000))
     faults = {seed: fault for seed, (check, story) in enumerate(turns) if (fault := check(story, seed))}
-    assert list(faults) == LATE_SEEDS, faults
+    assert faults == {}
