@@ -204,6 +204,13 @@ def shown(record: JournalledPlan) -> ShownPlan:
     }
 
 
+def changed_cell(plan: Mapping[str, Any]) -> str | None:
+    texts = (
+        f"{changed_text(value)} (the change left {value['left'] or 'none'})" for value in plan["changed_since"] or ()
+    )
+    return "; ".join(texts) or None
+
+
 def changed_text(value: ChangedValue) -> str:
     """Return the present state of a value that no longer holds."""
     from logctl.admin.changes.drift import EXISTENCE

@@ -72,6 +72,8 @@ class LagEvidence:
     memberships: list[Membership] = field(default_factory=list)
     rebalances_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * 3, maxlen=3))
     """The ends of the latest rebalances before the first sample."""
+    rejoined_s: float = -math.inf
+    """The last change of members before the first sample, which may have ended an outage."""
     pattern: CommitPattern = field(default=CommitPattern(0, None, False))
     has_past: bool = False
     committed_s: float = -math.inf

@@ -93,7 +93,7 @@ def rebalancing_since_s(evidence: LagEvidence) -> float:
     rebalancing_s = held_s = longest_s = 0.0
     for later, sample in pairwise(reversed(samples)):
         if later.is_rebalancing:
-            from_s, step_s = later.at_s, later.at_s - sample.at_s
+            from_s, step_s = later.at_s, max(0.0, later.at_s - max(sample.at_s, evidence.gap_s))
             held_s = (held_s + step_s) * (sample.is_rebalancing and sample.committed == later.committed)
             rebalancing_s, longest_s = rebalancing_s + step_s, max(longest_s, held_s)
         elif from_s - later.at_s >= _SETTLED_S:

@@ -190,7 +190,10 @@ class _Judge:
             if arrival_s < min(after_s - self._allowance_s, max(from_s, first_s) + SLACK_S):
                 from_s, overtaken = max(from_s, at_s), 0
             overtaken += arrival_s > from_s
-        still_s, patience_s = now_s - max(since_s, from_s), self._patience_in(entry, standstill, rhythm_s, overtaken)
+        patience_s = self._patience_in(entry, standstill, rhythm_s, overtaken)
+        if 0 < evidence.gap_s - from_s < patience_s:
+            from_s = evidence.gap_s  # consumers need time to rejoin after an outage
+        still_s = now_s - max(since_s, from_s)
         return _Position(column, entry, still_s, now_s - from_s, age_s, rhythm_s, patience_s, overtaken, is_restarting)
 
     def _start_of_consumer(self, since_s: float) -> tuple[float, bool]:
@@ -228,7 +231,8 @@ class _Judge:
         if leaves_out or all(position.age_s < SLACK_S / 2 for position in positions):
             return None
         earlier = next(filter(None, (evidence.slow.get(position.entry[:2]) for position in positions)), None)
-        points = lag_points(self._samples, columns, max(self._now_s - HISTORY_S, evidence.gap_s, self._started_s))
+        from_s = max(self._now_s - HISTORY_S, evidence.gap_s, evidence.rejoined_s, self._started_s)
+        points = lag_points(self._samples, columns, from_s)
         if earlier and self._now_s - evidence.gap_s < 2 * trend_s:
             return earlier if points[-1].lag >= _RECOVERED_SHARE * points[0].lag else None
         if not slow_word(points, trend_s, bool(earlier)):

@@ -5,6 +5,7 @@ The model sends no request and reads no clock, so the same samples always give t
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -12,7 +13,7 @@ from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.judge import LagLimits, judge_partitions
-from logctl.admin.lag.samples import add_sample
+from logctl.admin.lag.samples import SHORT_GAP_S, add_sample
 from logctl.admin.lag.share_verdict import ShareHistory
 from logctl.admin.lag.trend import HISTORY_S
 from logctl.admin.lag.verdict import LagVerdict, judge_group
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
     from logctl.admin.lag.quotas import ReachedQuota
 
 
+_PAUSE: Final = 2
+"""A step that is so much longer than the step before means that the watcher could not reach the cluster."""
 _IDLE: Final = ("ok", "the group has read all records", 0.0, 0.0)
 """The verdict and rates of an idle group, which most groups of a shared cluster are at any time."""
 
@@ -45,6 +48,7 @@ class LagModel:
         self.limits = limits or LagLimits()
         self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
         self._looks = self.now_ms = 0
+        self._times_s = math.nan, math.nan
         self.evidence: dict[str, LagEvidence] = {}
         self.unread: set[str] = set()
         """The groups with evidence that the latest sample lacks."""
@@ -57,12 +61,14 @@ class LagModel:
         For a group that the sample lacks, the time until its next sample counts at most in part."""
         self.now_ms, self._looks = now_ms, self._looks + 1
         self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
+        before_s, last_s = self._times_s
+        was_paused, self._times_s = at_s - last_s > _PAUSE * (last_s - before_s) + SHORT_GAP_S, (last_s, at_s)
         absent, self.evidence = self.evidence, {}
         for lag in lags:
             if lag.group.kind != SHARE:
                 name = lag.group.name
                 evidence = self.evidence[name] = absent.pop(name) if name in absent else LagEvidence(lag, at_s)
-                add_sample(evidence, at_s, now_ms, lag, follows_gap=name in self.unread)
+                add_sample(evidence, at_s, now_ms, lag, follows_gap=was_paused or name in self.unread)
         self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < HISTORY_S}
         self.evidence |= {name: absent[name] for name in self.unread}
         self._latest = {name: self._latest[name] for name in self._latest.keys() & self.evidence}

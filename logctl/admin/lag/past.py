@@ -54,6 +54,7 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
     evidence.rebalances_s.extend(two.at_s for one, two in pairwise(earlier) if one.members & two.members)
     first = Membership(-math.inf, frozenset() if earlier else evidence.memberships[0].members)
+    evidence.rejoined_s = [first, *earlier][-1].at_s
     merged = [first, *earlier, *evidence.memberships]
     evidence.memberships = [next(same) for _, same in groupby(merged, attrgetter("members"))]
     timeline = Timeline()
@@ -129,9 +130,21 @@ def _date_standstill(
         since_s = max(since_s, moved_s)
     else:
         return
+    since_s = _after_rejoining(evidence, past.log, since_s)
     later = [until_s for _, until_s in grown if until_s > since_s]
     is_proved = max(later, default=0) - min(later, default=0) >= PATIENCE_S / 2
     step = next((two.offset - one.offset for one, two in pairwise(moves[-2:])), None)
     is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits
     lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
     evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)
+
+
+def _after_rejoining(evidence: LagEvidence, log: GroupLog, since_s: float) -> float:
+    """Return from when a standstill counts. If its only rebalance is recent or under way, the members may be returning
+    from an outage of the cluster, which the past does not show."""
+    times_s = [evidence.time_s(change.at_ms) for change in log.changes]
+    times_s += [evidence.watched_s] * evidence.samples[0].is_rebalancing
+    match [at_s for at_s in times_s if at_s > since_s]:
+        case [at_s] if evidence.lag.group.members and evidence.watched_s - at_s < PATIENCE_S:
+            return at_s
+    return since_s

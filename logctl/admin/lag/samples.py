@@ -18,7 +18,7 @@ _LOSS_SHOWN_S: Final = 300.0
 _JUMP_S: Final = 60.0
 """A member has jumped over deleted records if they are more than the member reads in this time."""
 _AGING_S: Final = 20.0
-_SHORT_GAP_S: Final = 50.0
+SHORT_GAP_S: Final = 50.0
 """Up to this time between two samples, a failed read is likelier a slow answer than an outage."""
 _MEMBERSHIPS_KEPT: Final = 32
 
@@ -28,7 +28,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
     before = dict(zip(evidence.timeline.places, evidence.lag.partitions, strict=False))
     step_s = at_s - evidence.samples[-1].at_s if evidence.samples else 0.0
     uncounted_s = follows_gap * step_s / 2
-    if evidence.outage or 2 * uncounted_s > _SHORT_GAP_S:
+    if evidence.outage or 2 * uncounted_s > SHORT_GAP_S:
         evidence.gap_s, uncounted_s = at_s, step_s
     members = frozenset(member.member_id for member in lag.group.members)
     if [members] != [last.members for last in evidence.memberships[-1:]]:

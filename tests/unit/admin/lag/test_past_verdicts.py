@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 
 import pytest
@@ -106,8 +107,8 @@ def test_the_pauses_of_endless_rebalances_are_not_taken_for_a_habit():
     assert watcher.single_run().warnings == ["Group app keeps rebalancing"]
 
 
-@pytest.mark.parametrize("rebalances", [False, True])
-def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances):
+@pytest.mark.parametrize(("rebalances", "severity"), [(False, "warning"), (True, "info")])
+def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances, severity):
     def stalls_and_grows(app):
         app.habits, app.interval_s, app.rate = LIBRDKAFKA, 2, 5
         app.start(1)
@@ -125,7 +126,7 @@ def test_a_stall_outlasts_the_start_of_an_added_partition(rebalances):
     watcher.play(140)
     for _ in range(4):
         watcher.play(18)
-        assert [cause["title"] for cause in watcher.single_run().causes] == ["Group app is stalled"]
+        assert [cause["severity"] for cause in watcher.single_run().causes] == [severity]
 
 
 def test_a_late_group_without_a_verdict_is_listed_with_its_facts():
@@ -151,3 +152,22 @@ def test_a_command_at_the_end_of_an_outage_waits_for_the_next_commit(seed):
     watcher.play(500)
     watcher.app.is_coordinator_down = False
     assert alarm_in(watcher.single_run()) is None
+
+
+@pytest.mark.parametrize("interval_s", [5, 30, 60])
+def test_members_that_rejoin_after_an_outage_are_not_blamed(interval_s):
+    def rejoins(app):
+        app.interval_s = interval_s
+        app.start()
+        yield 295
+        app.is_frozen = True
+        yield 180
+        app.is_frozen, app.rebalancing_until_s = False, math.inf
+        yield 45
+        app.rebalance(0)
+
+    watcher = Watcher(rejoins, 0)
+    assert not any(map(alarm_in, watcher.statements(295)))
+    watcher.play(181)  # the watcher does not reach the cluster
+    for statement in watcher.statements(620):
+        assert (alarm_in(statement), alarm_in(watcher.single_run())) == (None, None)
