@@ -20,6 +20,7 @@ A partition that is ok is `blocked` instead, if an open transaction has held rec
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property, lru_cache
@@ -186,7 +187,9 @@ class _Judge:
             age_s = evidence.timeline.age_s(column, offset + leftover)
             from_s = max(from_s, now_s - min(2 * age_s, age_s + self._interval_s))  # the interval includes the filling
         overtaken, first_s = 0, self._samples[0].at_s
-        for after_s, at_s, arrival_s in consumer.commits:
+        for after_s, at_s, arrival_s in consumer.commits[
+            bisect_left(consumer.commits, (standstill.suspected_s + 1,)) :
+        ]:
             if arrival_s < min(after_s - self._allowance_s, max(from_s, first_s) + SLACK_S):
                 from_s, overtaken = max(from_s, at_s), 0
             overtaken += arrival_s > from_s
@@ -411,7 +414,7 @@ class _Judge:
         """Return no verdict. `reason` has a place for the number of unread records."""
         standstill = self._evidence.standstills[position.entry[:2]]
         may_be_old = standstill.lacks_rhythm and standstill.step is None
-        is_late = may_be_old or position.suspected_s >= 0.75 * self._patience_s or position.overtaken > 1
+        is_late = may_be_old or position.suspected_s >= 0.75 * self._patience_s
         reason = reason.format(counted(self._unread(position.entry), "record"))
         progress = "overdue" if is_late else progress
         return LagVerdict(None, reason, still_s=position.still_s, progress=progress, is_pending=True)
@@ -444,7 +447,7 @@ class _Judge:
         commit_rate = is_read * max(0, end.committed[column] - begin.committed[column]) / pace.reads_s
         produce_rate = max(0, last.written[column] - first.written[column]) / (last.at_s - first.at_s)
         verdict = _rated(verdict, commit_rate, produce_rate)
-        if verdict.word in ("rewinding", "expired") and not self._rows[column].skipped:
+        if verdict.word in ("rewinding", "expired"):
             gains = pace.gain > 0
             return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
         return verdict

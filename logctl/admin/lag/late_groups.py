@@ -58,7 +58,7 @@ def _is_late(evidence: LagEvidence) -> bool:
 def _may_wait_for_cluster(evidence: LagEvidence) -> bool:
     """Return whether a running group has lately ceased to commit, which a fault of the cluster would explain."""
     now_s = evidence.samples[-1].at_s
-    is_running = evidence.lag.group.members or evidence.pattern.is_self_assigned or evidence.waits_s
+    is_running = evidence.lag.group.members or now_s - evidence.committed_s < PAST_S
     since_s = min((standstill.suspected_s for standstill in evidence.standstills.values()), default=now_s)
     is_recent = now_s - max(since_s, evidence.watched_s) < PATIENCE_S
     return bool(evidence.outage or (is_running and is_recent and now_s - since_s >= _NEW_S))

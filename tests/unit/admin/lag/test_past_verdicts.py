@@ -171,3 +171,15 @@ def test_members_that_rejoin_after_an_outage_are_not_blamed(interval_s):
     watcher.play(181)  # the watcher does not reach the cluster
     for statement in watcher.statements(620):
         assert (alarm_in(statement), alarm_in(watcher.single_run())) == (None, None)
+
+
+def test_a_stop_is_dated_by_the_last_commit():
+    def stops(app):
+        app.interval_s = 5
+        app.start()
+        yield 100
+        app.start(0)
+
+    watcher = Watcher(stops, 0)
+    watcher.play(1150)
+    assert watcher.single_run().causes[0]["since_ms"] == pytest.approx(wall_ms(100), abs=10_000)
