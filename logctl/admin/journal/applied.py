@@ -41,7 +41,7 @@ class Applied(NamedTuple):
     """A digest of the command's path and parameters, because an owner's files may be applied separately."""
     at: str = ""
     other_owners: Mapping[str, str] = {}
-    """The further owners that declare an ACL, each with its `source`."""
+    """The further owners that declare the resource, each with its `source`."""
 
 
 _VALUES: Final = mapping_of(text, nullable(text))
