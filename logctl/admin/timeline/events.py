@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
-from logctl.admin.timeline.group_log import GroupLog, covers
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, covers
 from logctl.admin.timeline.onsets import late_periods
 from logctl.admin.timeline.timeline import UNKNOWN, Timeline
 from logctl.admin.timeline.words import EventKind
@@ -91,8 +91,16 @@ def rewinds(log: GroupLog, places: Iterable[TopicPartition]) -> Iterator[Partiti
 
 
 def commit_interval_ms(log: GroupLog) -> int:
-    """Return the usual time between two commits of the group's busiest partition."""
-    pauses_ms = ([b.at_ms - a.at_ms for a, b in pairwise(commits)] for commits in log.commits.values())
+    """Return the usual time between two commits of the group's busiest partition. A pause that was not read whole
+    may contain more commits, so it counts as the shortest such pause."""
+    spans = log.read_spans or log.spans
+
+    def pauses_of(commits: Sequence[LoggedCommit]) -> list[int]:
+        pauses = [(b.at_ms - a.at_ms, covers(spans, a.at_ms, b.at_ms)) for a, b in pairwise(commits)]
+        shortest_ms = min((pause_ms for pause_ms, is_read in pauses if not is_read), default=0)
+        return [pause_ms if is_read else shortest_ms for pause_ms, is_read in pauses]
+
+    pauses_ms = map(pauses_of, log.commits.values())
     return min((median_low(pauses) for pauses in pauses_ms if len(pauses) > 1), default=_DEFAULT_INTERVAL_MS)
 
 
@@ -100,6 +108,19 @@ def _advances_ms(log: GroupLog, place: TopicPartition) -> list[int]:
     """Return the times of the first commit, and of the commits that moved the position forward."""
     commits = log.commits.get(place, ())
     return [commit.at_ms for n, commit in enumerate(commits) if not n or commit.offset > commits[n - 1].offset]
+
+
+def _sampled_advances_ms(log: GroupLog, timeline: Timeline, index: int, times_ms: Sequence[int]) -> list[int]:
+    """Return the times of a partition's advances. An advance whose commit was not read has the time of the first
+    sample with the new position."""
+    read_ms = _advances_ms(log, timeline.places[index])
+    positions = zip(times_ms, (sample.committed[index] for sample in timeline.samples), strict=True)
+    unread_ms = (
+        until_ms
+        for (from_ms, before), (until_ms, after) in pairwise(pair for pair in positions if pair[1] != UNKNOWN)
+        if before < after and bisect_right(read_ms, from_ms) == bisect_right(read_ms, until_ms)
+    )
+    return sorted([*read_ms, *unread_ms])
 
 
 def _backlog_commits_ms(
@@ -128,7 +149,7 @@ def _stops(
 ) -> Iterator[tuple[PartitionEvent, PartitionEvent | None]]:
     """Yield each time that a partition's position was known to rest before unread records, and its next advance."""
     place, samples = timeline.places[index], timeline.samples
-    advances_ms, spans = _advances_ms(log, place), log.read_spans or log.spans
+    advances_ms, spans = _sampled_advances_ms(log, timeline, index, times_ms), log.read_spans or log.spans
     waiting = [number for period in late_periods(samples, [index], 0) for number in period.numbers]
     for advance, same in groupby(waiting, key=lambda n: bisect_right(advances_ms, times_ms[n])):
         numbers = list(same)

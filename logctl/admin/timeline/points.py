@@ -81,7 +81,7 @@ def history_of(times_ms: Sequence[int], ends: Offsets, committed: Offsets, log: 
             produce_rate = _rate(samples[index - 1].ends, sample.ends, times_ms[index] - times_ms[index - 1])
         if committed:
             start = next((n for n in range(index - 1, 0, -1) if commit_gaps[n] != {"read-limit"}), 0)
-            unknown = commit_gaps[index] or commit_gaps[start]
+            unknown = commit_gaps[index] or (commit_gaps[index - 1] if commit_gaps[start] else set())
             if not unknown and _unstarted(samples[start]) - _unstarted(sample):
                 unknown = {"first-commit"}
             if not unknown:

@@ -19,11 +19,11 @@ MINUTE = 60_000
 TIMES = range(100 * MINUTE, 105 * MINUTE, MINUTE)
 
 
-def history(commits, spans=((0, 200_000),)):
+def history(commits, spans=((0, 200_000),), present=None):
     """Return 200 s of a partition that gets a record a second. `commits` has the offsets by second."""
     log = GroupLog({A: [LoggedCommit(at_s * 1000, offset) for at_s, offset in commits.items()]}, [], spans)
     times_ms = range(0, 200_001, 10_000)
-    positions = [position_at(log, A, at_ms, log.commits[A][-1].offset) for at_ms in times_ms]
+    positions = [position_at(log, A, at_ms, present or log.commits[A][-1].offset) for at_ms in times_ms]
     return history_of(times_ms, {A: [at_ms // 1000 for at_ms in times_ms]}, {A: positions}, log)
 
 
@@ -40,6 +40,23 @@ def test_commits_that_were_not_read_are_a_gap_and_no_stall():
     past = history(WITH_SILENCE, [(0, 55_000), (125_000, 200_000)])
     assert (past.events, past.gaps) == ([], [(60_000, 120_000, "read-limit")])
     assert {(point.lag, point.commit_rate) for point in past.points} == {(0, 1), (None, None)}
+
+
+def test_a_stall_does_not_begin_before_an_advance_that_was_not_read():
+    past = history({at_s: at_s for at_s in range(3, 50, 5)}, [(0, 51_000), (145_000, 200_000)], present=100)
+    assert [(event.at_ms, event.kind, event.is_exact) for event in past.events] == [(150_000, "stalled", False)]
+
+
+def test_long_times_that_were_not_read_do_not_hide_a_stall():
+    commits = {at_s: at_s for at_s in (10, 20, 70, 120)}
+    windows = [(at_s * 1000 - 2000, at_s * 1000) for at_s in commits]
+    past = history(commits, [*windows, (145_000, 200_000)], present=130)
+    assert [event[:2] for event in past.events] == [(150_000, "stalled")]
+
+
+def test_a_gap_before_the_first_commit_does_not_recur_after_the_read_limit():
+    past = history({at_s: at_s for at_s in range(150, 201, 5)}, [(0, 25_000), (145_000, 200_000)])
+    assert past.gaps == [(10_000, 20_000, "no-offset"), (30_000, 150_000, "read-limit")]
 
 
 def test_a_group_that_commits_rarely_has_not_stopped():
