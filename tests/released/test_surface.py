@@ -30,6 +30,8 @@ ON_PURPOSE: Final = {
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
     "plan_resources was there with 'hidden-topics'": "only planners read this kind, and no stored plan names it",
     "--resource-pattern-type: default": "another spelling of --pattern",
+    "group history: --max-bytes: default": "a higher limit, which only fills gaps",
+    "api: group.history was there with \"max_bytes='12MiB', named\"": "the default of group history --max-bytes",
 }
 """What differs, and why nobody is worse off. An entry that nothing needs any more fails the last test."""
 

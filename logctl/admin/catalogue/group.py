@@ -314,7 +314,7 @@ def history(
     until: Until = None,
     step: Step = None,
     topic: Annotated[tuple[str, ...], Argument("Count only this topic of the group.", "TOPIC")] = (),
-    max_bytes: Annotated[str, Argument("Read at most this much of __consumer_offsets.", "SIZE")] = "12MiB",
+    max_bytes: Annotated[str, Argument("Read at most this much of __consumer_offsets.", "SIZE")] = "48MiB",
 ) -> View:
     """Show a group's lag, writes and reads over time, with its stalls, rebalances and changes.
 

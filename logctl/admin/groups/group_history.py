@@ -48,7 +48,8 @@ from logctl.common.errors import LogctlError, NotFound
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
 
-DEFAULT_MAX_BYTES: Final = 12 << 20
+_POLLED_BYTES: Final = 12 << 20
+"""The limit for the dashboard, which reads a history repeatedly."""
 _MEMBER_SUFFIX_LENGTH: Final = 37
 """The id of a classic group's member is its client id, a hyphen and a UUID."""
 _READING_GROUPS: Final = 3
@@ -62,7 +63,7 @@ def group_history(
     period: Period,
     deadline: Deadline,
     topics: Collection[str] = (),
-    max_bytes: int = DEFAULT_MAX_BYTES,
+    max_bytes: int = _POLLED_BYTES,
     plans: Iterable[JournalledPlan] = (),
     *,
     watches: bool = False,

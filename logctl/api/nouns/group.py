@@ -131,7 +131,7 @@ class GroupCommands(Commands):
         until: Time | None = None,
         step: Duration | None = None,
         topic: Names = OMITTED,
-        max_bytes: Size = "12MiB",
+        max_bytes: Size = "48MiB",
     ) -> Rows[rows.GroupPoint]:
         """Show a group's lag, writes and reads over time, with its stalls, rebalances and changes.
 
