@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -18,6 +19,7 @@ from logctl.admin.timeline.timeline import OffsetSample, Timeline
 from logctl.client.positions import TopicPartition
 
 _LONG_WAIT_S: Final = 20.0
+NO_REBALANCES: Final = (-math.inf,) * 3
 _KEPT: Final = 5
 
 
@@ -70,7 +72,7 @@ class LagEvidence:
     """The last two samples in which a position without a member moved."""
     rewinds: dict[TopicPartition, list[Rewind]] = field(default_factory=dict)
     memberships: list[Membership] = field(default_factory=list)
-    rebalances_s: deque[float] = field(default_factory=lambda: deque([-math.inf] * 3, maxlen=3))
+    rebalances_s: Sequence[float] = NO_REBALANCES
     """The ends of the latest rebalances before the first sample."""
     rejoined_s: float = -math.inf
     """The last change of members before the first sample, which may have ended an outage."""

@@ -90,13 +90,21 @@ def rebalancing_since_s(evidence: LagEvidence) -> float:
         waits_s = (wait.seconds for waits in evidence.long_waits.values() for wait in waits if wait.at_s > logged_s)
         if max(waits_s, default=0) >= _SESSION_S:
             return logged_s
+    stable_until_s = now_s
     rebalancing_s = held_s = longest_s = 0.0
     for later, sample in pairwise(reversed(samples)):
         if later.is_rebalancing:
             from_s, step_s = later.at_s, max(0.0, later.at_s - max(sample.at_s, evidence.gap_s))
+            stable_until_s = sample.at_s
             held_s = (held_s + step_s) * (sample.is_rebalancing and sample.committed == later.committed)
             rebalancing_s, longest_s = rebalancing_s + step_s, max(longest_s, held_s)
-        elif from_s - later.at_s >= _SETTLED_S:
+        elif stable_until_s - later.at_s >= _SETTLED_S:
             break
     is_mostly = rebalancing_s >= max(_ENDLESS_S, _REBALANCING_SHARE * (now_s - from_s - _SETTLED_S))
     return from_s if is_mostly and longest_s >= _LONG_REBALANCE_S else math.inf
+
+
+def may_keep_rebalancing(evidence: LagEvidence) -> bool:
+    """Return whether the last two logged rebalances ended a dead member's session apart, and a third may follow."""
+    before_s, last_s = evidence.rebalances_s[-2:]
+    return _SESSION_S <= last_s - before_s < 2 * _SESSION_S and evidence.samples[-1].at_s - last_s < _ENDLESS_S

@@ -59,6 +59,7 @@ _CONSOLE_GROUP: Final = "console-consumer-"
 _ALL_READ: Final = LagVerdict("ok", "the group has read all records")
 _KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
 _REBALANCING: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
+_OFTEN_REBALANCED: Final = LagVerdict(None, "the group has lately rebalanced again and again", is_pending=True)
 _EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset", progress="never-committed")
 _NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
@@ -137,6 +138,7 @@ class _Judge:
         self._patience_s = limits.patience_s or patience_for(self._interval_s)
         self._is_written = self._samples[0].ends != self._samples[-1].ends
         self._rebalancing_s = habits.rebalancing_since_s(evidence)
+        self._may_keep_rebalancing = self._rebalancing_s < math.inf or habits.may_keep_rebalancing(evidence)
 
     def of_consumer(self, columns: Sequence[int]) -> Iterator[tuple[int, LagVerdict]]:
         """Yield the verdicts on the partitions of one consumer."""
@@ -156,7 +158,9 @@ class _Judge:
         paces = dict.fromkeys(measured, pace)
         for column in columns:
             entry = self._rows[column]
-            verdict = self._verdict(entry, positions.get(column), pace, slow)
+            verdict = self._verdict(column, positions.get(column), pace, slow)
+            if verdict.word == "ok" and self._may_keep_rebalancing:
+                verdict = _OFTEN_REBALANCED
             if verdict.word is None and entry.lag:
                 verdict = self._with_facts(verdict, entry, positions[column])
             if own := paces.get(column):
@@ -275,24 +279,24 @@ class _Judge:
             return self._topics.keys()
         return classic_subscriptions(self._group)
 
-    def _unread(self, entry: PartitionLag) -> int:
+    def _unread(self, position: _Position) -> int:
         """Count the unread records; without a commit, those that were written since a member got the partition."""
-        return (entry.end or 0) - self._evidence.first_ends.get(entry[:2], entry.aged_offset)
+        column, entry = position[:2]
+        return self._samples[-1].ends[column] - self._evidence.first_ends.get(entry[:2], entry.aged_offset)
 
     # -- rules ---------------------------------------------------------------------------------------------------------
 
-    def _verdict(
-        self, entry: PartitionLag, position: _Position | None, pace: Pace | None, slow: SlowWord | None
-    ) -> LagVerdict:
+    def _verdict(self, column: int, position: _Position | None, pace: Pace | None, slow: SlowWord | None) -> LagVerdict:
+        entry = self._rows[column]
         if entry.end is None:
             return _NO_END
         if entry.committed is None and (position is None or self._group.name.startswith(_CONSOLE_GROUP)):
             return _EMPTY if entry.end == entry.start else _NO_COMMIT
         if position and entry.topic in self._unsubscribed:
-            reason = f"no member subscribes to the topic, which has {counted(self._unread(entry), 'unread record')}"
+            reason = f"no member subscribes to the topic, which has {counted(self._unread(position), 'unread record')}"
             is_dropped = self._evidence.standstills[entry[:2]].step is not None and position.still_s >= self._patience_s
             return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
-        if verdict := _outside_log(entry):
+        if verdict := _outside_log(entry, self._samples[-1].written[column]):
             return verdict
         if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s:
             return _REBALANCING
@@ -323,7 +327,7 @@ class _Judge:
     def _without_consumer(self, position: _Position) -> LagVerdict:
         entry, evidence = position.entry, self._evidence
         still_s = position.suspected_s if evidence.has_past else position.still_s
-        is_confirmed, unread = still_s >= position.patience_s, self._unread(entry)
+        is_confirmed, unread = still_s >= position.patience_s, self._unread(position)
         if entry.committed is None and not (is_confirmed and max(self._samples[-1].committed) > UNKNOWN):
             return (
                 _NO_COMMIT._replace(progress="overdue") if evidence.standstills[entry[:2]].lacks_rhythm else _NO_COMMIT
@@ -357,7 +361,7 @@ class _Judge:
             "stuck-consumer": True,
         }
         progress = max(kinds, key=kinds.__getitem__)
-        span, unread = duration_text(still_s * 1000), counted(self._unread(entry), "record")
+        span, unread = duration_text(still_s * 1000), counted(self._unread(position), "record")
         reason = f"the committed offset has not moved for {span}, with {unread} unread"
         if entry.committed is None:
             reason = f"the group has never committed, although at least {unread} arrived in {span}"
@@ -415,7 +419,7 @@ class _Judge:
         standstill = self._evidence.standstills[position.entry[:2]]
         may_be_old = standstill.lacks_rhythm and standstill.step is None
         is_late = may_be_old or position.suspected_s >= 0.75 * self._patience_s
-        reason = reason.format(counted(self._unread(position.entry), "record"))
+        reason = reason.format(counted(self._unread(position), "record"))
         progress = "overdue" if is_late else progress
         return LagVerdict(None, reason, still_s=position.still_s, progress=progress, is_pending=True)
 
@@ -423,9 +427,9 @@ class _Judge:
         """Return whether the oldest unread record is new, or the next commit will cover all unread records."""
         evidence, entry = self._evidence, position.entry
         step = evidence.standstills[entry[:2]].step
-        if step is None and position.age_s > 0:
+        if step is None:
             return evidence.now_ms - (entry.oldest_ms or 0) < 1200 * min(evidence.logged_interval_s, self._patience_s)
-        is_covered = evidence.has_past and len(self._samples) < 3 and self._unread(entry) <= _LATE * (step or 0)
+        is_covered = evidence.has_past and len(self._samples) < 3 and self._unread(position) <= _LATE * step
         return position.suspected_s <= self._allowance_s and (position.age_s <= self._allowance_s or is_covered)
 
     def _is_delayed_as_usual(self, position: _Position) -> bool:
@@ -476,12 +480,12 @@ def _aging(times: Sequence[tuple[float, int]]) -> float:
     return min(1.0, max(0.0, 1 - (last_ms - first_ms) / 1000 / (last_s - first_s)))
 
 
-def _outside_log(entry: PartitionLag) -> LagVerdict | None:
+def _outside_log(entry: PartitionLag, log_end: int) -> LagVerdict | None:
     if lost := entry.lost:
         records = counted(lost, "record") + ("" if entry.skipped else f" from offset {entry.committed} on")
         return LagVerdict("expired", f"{records} {'was' if lost == 1 else 'were'} deleted before being read")
-    if entry.log_end is not None and entry.aged_offset > entry.log_end:
-        reason = f"the committed offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"
+    if UNKNOWN < log_end < entry.aged_offset:
+        reason = f"the committed offset {entry.committed} is beyond the end offset {log_end}: records were lost"
         return LagVerdict("out-of-range", reason)
     return None
 

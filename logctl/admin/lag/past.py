@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import math
 from array import array
+from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, pattern_of
-from logctl.admin.lag.evidence import LagEvidence, Membership, Rewind, Standstill, Wait
+from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait
 from logctl.admin.lag.trend import latest_until
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline, offset_array
@@ -40,6 +41,8 @@ class GroupPast(NamedTuple):
 def add_commits(evidence: LagEvidence, log: GroupLog) -> None:
     """Add when and how often the group commits."""
     evidence.pattern = pattern_of(log)
+    ends_s = [evidence.time_s(two.at_ms) for one, two in pairwise(log.changes) if one.members & two.members]
+    evidence.rebalances_s = [*NO_REBALANCES, *ends_s[: bisect_right(ends_s, evidence.watched_s)]][-len(NO_REBALANCES) :]
     newest = (commit for commits in log.commits.values() for commit in commits[-1:])
     evidence.committed_s = max((evidence.time_s(commit.at_ms) for commit in newest), default=evidence.committed_s)
 
@@ -52,7 +55,6 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     known_s = evidence.time_s(max((from_ms for from_ms, _ in past.log.spans), default=evidence.now_ms))
     known_s = max(known_s, evidence.samples[-1].at_s - PAST_S)
     earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
-    evidence.rebalances_s.extend(two.at_s for one, two in pairwise(earlier) if one.members & two.members)
     first = Membership(-math.inf, frozenset() if earlier else evidence.memberships[0].members)
     evidence.rejoined_s = [first, *earlier][-1].at_s
     merged = [first, *earlier, *evidence.memberships]

@@ -183,3 +183,19 @@ def test_a_stop_is_dated_by_the_last_commit():
     watcher = Watcher(stops, 0)
     watcher.play(1150)
     assert watcher.single_run().causes[0]["since_ms"] == pytest.approx(wall_ms(100), abs=10_000)
+
+
+@pytest.mark.parametrize("every_s", [5, 15])
+def test_endless_rebalances_are_not_ok_just_after_a_commit(every_s):
+    def commits_between_rebalances(app):
+        app.interval_s, app.capacity, app.rate = 2, 10_000, 5
+        app.start()
+        while True:
+            app.rebalance(44)
+            yield 49
+
+    watcher = Watcher(commits_between_rebalances, 0)
+    watcher.every_s = every_s
+    for statement in watcher.statements(700):
+        for said in (statement, watcher.single_run()) if watcher.app.now_s > 300 else ():
+            assert said.judged.verdict.word != "ok" or (said is not statement and not said.judged.found.total)
