@@ -328,7 +328,7 @@ class _Judge:
         entry, evidence = position.entry, self._evidence
         still_s = position.suspected_s if evidence.has_past else position.still_s
         is_confirmed, unread = still_s >= position.patience_s, self._unread(position)
-        if entry.committed is None and not (is_confirmed and max(self._samples[-1].committed) > UNKNOWN):
+        if entry.lag is None and not (is_confirmed and max(self._samples[-1].committed) > UNKNOWN):
             return (
                 _NO_COMMIT._replace(progress="overdue") if evidence.standstills[entry[:2]].lacks_rhythm else _NO_COMMIT
             )

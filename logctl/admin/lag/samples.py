@@ -77,7 +77,9 @@ def _follow_positions(
             waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
             evidence.add_wait(place, wait)
             _add_move(evidence, index, old, step)
-        if entry.committed is None and (entry.member or place in first_ends or not evidence.lag.group.members):
+        if entry.committed is entry.reported is None and (
+            entry.member or place in first_ends or not evidence.lag.group.members
+        ):
             evidence.first_ends[place] = first_ends.get(place, ends[index])
         lost_s = uncounted_s
         if entry.end is None:
