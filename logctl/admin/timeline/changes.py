@@ -58,7 +58,7 @@ def _resource(kind: str, name: str, is_new: bool) -> str:
     if kind == "acl" and (acl := _ACL.fullmatch(name)):
         return _acl_resource(acl, is_new)
     if kind in _TOPIC_KINDS:
-        return f"topic {name.removeprefix('of topic ').partition(':')[0]}"
+        return f"topic {name.partition(':')[0].rpartition(' ')[2]}"
     if kind == "open-transaction":
         return f"topic {name.rpartition('-')[0]}"
     if kind in ("quota", "acl", "transaction") or (kind in _LOGIN_KINDS and not is_new):
