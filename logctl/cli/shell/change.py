@@ -175,7 +175,7 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
         output.write(preview_text(run.plan, flags.verbose))
         output.flush()
         check_rules(run.session, run.plan)
-    if flags.command or not run.plan.state_files:  # `state plan` ends with its totals
+    if flags.command or not (run.plan.state_files and _shares_destination()):  # `state plan` ends with its totals
         output.note("nothing was changed: this was a dry run")
     if run.plan.refusal:
         return exit_code_for(run.plan.refusal)
