@@ -128,9 +128,9 @@ class PartitionPast:
         unread = wanted.keys() - self.fetched - self.removed
         return {offset: wanted[offset] for offset in unread if self.first <= offset < self.end}
 
-    def ends(self, *, is_ahead: bool, is_late: bool, is_irregular: bool) -> list[int | GapReason]:
+    def ends(self, *, is_ahead: bool, is_late: bool, irregularity: GapReason | None) -> list[int | GapReason]:
         """Return the end at each time, or why the bounds do not meet. The flags describe the topic."""
-        offsets, doubts = self._offsets(), self._pause_doubts(is_irregular)
+        offsets, doubts = self._offsets(), self._pause_doubts(irregularity)
 
         def end_at(index: int, searched: int) -> int | GapReason:
             if (reached := self._reached(index)) == self.end:
@@ -159,7 +159,7 @@ class PartitionPast:
         is_overtaken = self.stamps_ms.get(offset + 1, at_ms) < at_ms - TOLERANCE_MS
         return self.delay_ms(offset) < -TOLERANCE_MS or (is_overtaken and self.wait_ms(index) > _PAUSE_MS)
 
-    def _pause_doubts(self, is_irregular: bool) -> dict[int, GapReason]:
+    def _pause_doubts(self, irregularity: GapReason | None) -> dict[int, GapReason]:
         """Return, by the index of a time, why the record before a pause may have been written during the pause. A
         record that was not fetched is in doubt only in an irregular topic."""
         in_order, newest_ms = set(), 0
@@ -168,10 +168,10 @@ class PartitionPast:
             if at_ms >= newest_ms - TOLERANCE_MS:
                 in_order.add(offset)
         doubts: dict[int, GapReason] = {}
-        for offset, pause in self._pauses(is_irregular):
-            if is_irregular and offset - 1 not in in_order:
+        for offset, pause in self._pauses(bool(irregularity)):
+            if irregularity and offset - 1 not in in_order:
                 is_disorder = offset - 1 not in self.removed and len(in_order) < len(self.stamps_ms)
-                doubts |= dict.fromkeys(pause, "timestamps" if is_disorder else "records-compacted")
+                doubts |= dict.fromkeys(pause, "timestamps" if is_disorder else irregularity)
             elif not pause[0] and self._reached(pause[-1]) > self._reached(0) and not self.is_punctual(offset - 1):
                 doubts |= dict.fromkeys(pause, "timestamps")
         return doubts
@@ -203,9 +203,11 @@ def proved_ends(topic: Collection[PartitionPast]) -> list[list[int | GapReason]]
     is_ahead = any(is_mixed or n not in strays for some, strays in zip(ahead, descents, strict=True) for n in some)
     is_trailed = any(past.is_trailed() for past in topic)
     is_late = any(past.has_grown and not past.is_live for past in topic) or (is_trailed and not is_confirmed(topic))
-    is_irregular = any(past.is_irregular for past in topic)
+    irregularity: GapReason | None = "timestamps" if any(descents) else None
+    if any(past.removed for past in topic):
+        irregularity = "records-compacted"
     return [
-        past.ends(is_ahead=is_ahead, is_late=is_late or (is_mixed and not _is_dense(past)), is_irregular=is_irregular)
+        past.ends(is_ahead=is_ahead, is_late=is_late or (is_mixed and not _is_dense(past)), irregularity=irregularity)
         for past in topic
     ]
 

@@ -108,3 +108,11 @@ def test_the_searches_before_a_deadline_give_an_evenly_coarser_history(monkeypat
 
 def test_commits_prove_the_ends_of_deleted_records():
     assert not differences(ends(BURSTS, first=len(BURSTS))[16:])
+
+
+def test_a_neighbours_disorder_is_not_called_compaction():
+    def past(**fields):
+        return PartitionPast(0, 10, 200_000, [50_000, 100_000], [OffsetAndTimestamp(5, 195_000, 0)] * 2, **fields)
+
+    assert proved_ends([past(), past(stamps_ms={0: 40_000, 1: 1000})])[0] == ["timestamps"] * 2
+    assert proved_ends([past(), past(removed={1})])[0] == ["records-compacted"] * 2
