@@ -144,7 +144,7 @@ def test_the_scope_of_a_state_file_is_checked(pair, tmp_path):
     path = tmp_path / "state.yaml"
     path.write_text("owner: shop\nscope: {topics: ['new-*', 'bills*']}\ntopics: [{name: new-orders}]\n")
     done = pair.source.logctl("state", "plan", str(path))
-    assert "bills*" in done.out + done.err
+    assert "bills*" not in done.out + done.err, "an unused scope needs no decision"
     assert "new-*" not in done.out + done.err
     path.write_text("owner: shop\nscope: {topics: ['new-.*']}\ntopics: [{name: new-orders}]\n")
     assert "'new-*'" in pair.source.logctl("state", "plan", str(path), code=2).err
