@@ -9,6 +9,7 @@ import random
 from collections import namedtuple
 
 from confluent_kafka import admin
+from support.clients.librdkafka import SILENCE
 from support.killed_commands import MOMENTS, Kill
 from support.team import Operator, team_table
 
@@ -22,7 +23,7 @@ NAMES = ("retention.ms", "segment.ms", ACL)
 class DriftStory:
     def __init__(self, address, folder, commands, seed):
         self.address, self.folder, self.commands, self.random = address, folder, commands, random.Random(seed)
-        self.client = admin.AdminClient({"bootstrap.servers": address})
+        self.client = admin.AdminClient({"bootstrap.servers": address, "logger": SILENCE})
         self.owners = [f"story{seed}{letter}" for letter in "ab"]
         self.files = {Field(o, f"{o}.{n}", name): None for o in self.owners for n in range(2) for name in NAMES}
         self.numbers = itertools.count(10**9)

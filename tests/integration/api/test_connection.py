@@ -8,6 +8,7 @@ from threading import Event
 import pytest
 from support.clusters.scram_node import scram_node
 from support.command_runner import run_command
+from support.own_output import own_output
 
 from logctl import api
 
@@ -35,7 +36,7 @@ def node(tmp_path_factory):
 def kafka(node, capfd):
     with api.connect(node.address) as connection:
         yield connection
-    assert tuple(capfd.readouterr()) == ("", "")
+    assert own_output(capfd) == ("", "")
 
 
 @pytest.fixture

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from support.fixtures.cli import CommandResult, command, environment, run
+from support.own_output import own_output
 from support.waiting import wait_until
 
 from logctl.admin.nodes.start import start_node
@@ -129,7 +130,7 @@ def test_a_restart_raises_the_nodes_error_and_prints_nothing(folder: Path, capfd
         start_node(folder, 1, 60.0)
     start_node(folder, 1, 60.0)
     assert nodes(folder)[0].addresses == [f"127.0.0.1:{port}"]
-    assert capfd.readouterr() == ("", "")
+    assert own_output(capfd) == ("", "")
 
 
 INTERRUPTED_START = """

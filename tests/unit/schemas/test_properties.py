@@ -18,6 +18,7 @@ import avro.schema
 import fastavro
 import pytest
 from google.protobuf.message_factory import GetMessageClass
+from support.own_output import own_output
 
 from logctl.schemas.compatibility import incompatibilities
 from logctl.schemas.formats import InvalidSchema, parse
@@ -306,4 +307,4 @@ def test_a_damaged_schema_is_refused_as_invalid_or_is_fully_usable(schema_type, 
         assert parse(schema_type, schema.text).normalized_text == schema.normalized_text
         incompatibilities("FULL", schema, [(1, parse(schema_type, text))])
     assert outcomes == {"refused", "accepted"}
-    assert capfd.readouterr() == ("", "")
+    assert own_output(capfd) == ("", "")

@@ -12,6 +12,7 @@ from google.protobuf import api_pb2, struct_pb2
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorProto, FileDescriptorSet
 from google.protobuf.message_factory import GetMessageClass
 from grpc_tools import protoc
+from support.own_output import own_output
 
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.compatibility import incompatibilities
@@ -91,7 +92,7 @@ def test_text_and_descriptor_give_one_schema(source, capfd):
     normalized = parse("PROTOBUF", schema.normalized_text)
     assert normalized.normalized_text == schema.normalized_text
     assert incompatibilities("FULL", normalized, [(1, schema)]) == []
-    assert capfd.readouterr() == ("", "")
+    assert own_output(capfd) == ("", "")
 
 
 @pytest.mark.parametrize("source", [EVERY_PROTO2_FEATURE, EVERY_PROTO3_FEATURE, DEFAULTS], ids=["2", "3", "defaults"])
@@ -295,7 +296,7 @@ def test_an_import_is_never_read_from_a_file(tmp_path, monkeypatch):
 def test_invalid_text_is_refused_with_its_line_and_without_output(text, message, capfd):
     with pytest.raises(InvalidSchema, match=message):
         parse("PROTOBUF", text)
-    assert capfd.readouterr() == ("", "")
+    assert own_output(capfd) == ("", "")
 
 
 def test_an_invalid_descriptor_is_refused_with_the_name():

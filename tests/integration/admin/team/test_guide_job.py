@@ -10,6 +10,7 @@ import yaml
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from integration.admin.team.test_prefix_owner import Site, new_node
+from support.clients.librdkafka import SILENCE
 from support.manual import blocks
 from support.ports import free_port
 from support.team import Operator
@@ -53,7 +54,7 @@ class Team(Site):
     def __init__(self, node, folder, login_address):
         super().__init__(node, folder)
         self.login_address = login_address
-        self.client = AdminClient({"bootstrap.servers": self.address})
+        self.client = AdminClient({"bootstrap.servers": self.address, "logger": SILENCE})
 
     def job(self, user, commands=COMMANDS, code=0):
         home = Path(tempfile.mkdtemp(dir=Path.cwd()))
@@ -89,7 +90,7 @@ class Team(Site):
         """Return the error code of a write with the user's first password; None if the record was written."""
         errors = []
         settings = {"bootstrap.servers": self.login_address, "sasl.username": user, "error_cb": errors.append}
-        producer = Producer(LOGIN | settings)
+        producer = Producer(LOGIN | settings | {"logger": SILENCE})
         producer.produce(f"shop.{user}", b"record", on_delivery=lambda error, _: errors.append(error))
         wait_until(lambda: producer.poll(0.05) and errors, "the result of the write")
         return errors[0] and errors[0].code()

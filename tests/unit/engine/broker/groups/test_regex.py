@@ -9,6 +9,7 @@ from itertools import count
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from support.own_output import own_output
 
 from logctl.engine.broker.groups.regex import InvalidPattern, matching
 
@@ -60,7 +61,7 @@ def test_patterns_match_whole_names(pattern, yes, no):
 def test_what_is_no_pattern_is_refused_in_a_sentence(pattern, capfd):
     with pytest.raises(InvalidPattern, match=r"\w+ "):
         matches(pattern, "a")
-    assert not capfd.readouterr().err
+    assert own_output(capfd) == ("", "")
 
 
 def test_a_broker_without_re2_names_the_package(monkeypatch):
