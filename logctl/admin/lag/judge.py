@@ -56,7 +56,7 @@ _RECOVERED_SHARE: Final = 0.7
 _CONSOLE_GROUP: Final = "console-consumer-"
 """Without --group, Apache Kafka's console consumer has this prefix and never commits."""
 
-_ALL_READ: Final = LagVerdict("ok", "the group has read all records")
+ALL_READ: Final = LagVerdict("ok", "the group has read all records")
 _KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
 _REBALANCING: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
 _OFTEN_REBALANCED: Final = LagVerdict(None, "the group has lately rebalanced again and again", is_pending=True)
@@ -301,7 +301,7 @@ class _Judge:
         if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s:
             return _REBALANCING
         if position is None:
-            return _ALL_READ
+            return ALL_READ
         if outage := self._evidence.outage:
             return LagVerdict(None, f"the consumer is not judged while {outage}")
         if not self._has_consumer(position):

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.lag.evidence import LagEvidence
-from logctl.admin.lag.judge import LagLimits, judge_partitions
+from logctl.admin.lag.judge import ALL_READ, LagLimits, judge_partitions
 from logctl.admin.lag.samples import SHORT_GAP_S, add_sample
 from logctl.admin.lag.share_verdict import ShareHistory
 from logctl.admin.lag.trend import HISTORY_S
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 _PAUSE: Final = 2
 """A step that is so much longer than the step before means that the watcher could not reach the cluster."""
-_IDLE: Final = ("ok", "the group has read all records", 0.0, 0.0)
+_IDLE: Final = (ALL_READ.word, ALL_READ.reason, 0.0, 0.0)
 """The verdict and rates of an idle group, which most groups of a shared cluster are at any time."""
 
 

@@ -89,13 +89,14 @@ class LagMonitor:
         return sample._replace(groups=lags)
 
     def second_sample_s(self) -> float:
-        """Return after how long a second sample would settle what timestamps have left in doubt; 0 if nothing."""
+        """Return how long after the first sample a second would settle what timestamps left in doubt; else 0."""
         return max(map(_settling_s, self._model.evidence.values()), default=0.0)
 
     def settle(self, cluster: Cluster, deadline: Deadline, sample: FoundGroups) -> FoundGroups:
         """Sample the doubtful groups of a command's only sample again, if the deadline allows the wait."""
         doubtful = {name: evidence for name, evidence in self._model.evidence.items() if _settling_s(evidence)}
-        wait_s = max((entry.watched_s + _settling_s(entry) - self._clock() for entry in doubtful.values()), default=0.0)
+        first_s = max((evidence.watched_s for evidence in doubtful.values()), default=0.0)
+        wait_s = first_s + self.second_sample_s() - self._clock()
         if not doubtful or wait_s > 0.75 * deadline.left_s:
             return sample
         deadline.pause(max(0.0, wait_s))

@@ -13,7 +13,7 @@ from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag_reading import lag_of_groups
-from logctl.admin.lag import past_reading
+from logctl.admin.lag import monitor, past_reading
 from logctl.admin.lag.probes import ClusterProbes
 from logctl.admin.records.sample import sampled_total_bytes
 from logctl.admin.timeline import offsets_tail, offsets_topic
@@ -89,3 +89,18 @@ def test_a_prompt_group_is_read_until_its_interval_shows(read, group, max_bytes)
     log, fetched_bytes = read(group, is_late=False)
     assert offsets_in(log) == [1, 2, 3]
     assert fetched_bytes < max_bytes
+
+
+@pytest.mark.parametrize(("wait_s", "offset"), [(0.01, 2), (3600, 1)])
+def test_only_a_doubtful_group_is_sampled_again_and_only_within_the_deadline(bootstrap, monkeypatch, wait_s, offset):
+    names = ("certain", "doubtful")
+    monkeypatch.setattr(monitor, "_settling_s", lambda evidence: wait_s * (evidence.lag.group.name == "doubtful"))
+    lags = monitor.LagMonitor(GroupSelection(names))
+    with open_session(ClusterTarget(bootstrap), 120) as session:
+        for name in names:
+            Committed(bootstrap, name).put("new", {0: 1})
+        first = lags.look(session.cluster, session.deadline)
+        for name in names:
+            Committed(bootstrap, name).put("new", {0: 2})
+        settled = lags.settle(session.cluster, session.deadline, first)
+    assert {lag.group.name: lag.partitions[0].committed for lag in settled.groups} == {"certain": 1, "doubtful": offset}
