@@ -42,7 +42,8 @@ _REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
     "stopped": ("start the group's consumers", ""),
 }  # fmt: skip
 STALL_ADVICE: Final[Mapping[str | None, str]] = {
-    "never-committed": "check the consumer's log for an error at its first record, and whether it commits at all",
+    "never-committed": "check the consumer's log for an error at its first record; a new sink or retry consumer looks "
+    "the same until its first commit",
     "rebalancing": "check the members' logs for crashes, and for polls that take longer than max.poll.interval.ms",
 }
 """For the stalls in which the next record is unknown, or not at fault."""

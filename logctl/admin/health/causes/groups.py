@@ -141,7 +141,7 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     hint = STALL_ADVICE.get(verdict.progress, "check the consumer's log for an error at the committed offset")
     if verdict.progress == "stuck-consumer":
         hint += "; the consumer commits in none of its partitions, so it may also hang or have stopped polling"
-    if verdict.progress not in (*STALL_ADVICE, "overdue") and not verdict.blames_record:
+    if verdict.progress not in ("rebalancing", "overdue") and not verdict.blames_record:
         hint += f"; if the group pauses by design, {_delay_advice(backlog)}"
     remedies = _record_remedies(backlog, entry)
     if verdict.progress in STALL_ADVICE:

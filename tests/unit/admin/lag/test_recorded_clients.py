@@ -176,3 +176,10 @@ def test_an_endless_rebalance_stays_named_at_any_interval(every_s):
     story, fault = story_of("endless-rebalance"), FAULTS["endless-rebalance"]
     said = story.player._replace(log_s=0).watch(range(1, story.duration_s, every_s)).items()
     assert_none({at_s: one for at_s, one in said if at_s >= story.fault_s + IN_TIME_S and not names(one, fault)})
+
+
+@pytest.mark.parametrize("name", ["s3-sink", "retry-5m", "cron-invoices"])
+def test_a_warning_in_a_first_cycle_says_how_to_declare_the_delay(name):
+    """Until its first cycle ends, such an application shows the same facts as `poison-first-all` or `members-died`."""
+    hints = [cause["hint"] for one in statements(name, "command").values() if one.warnings for cause in one.causes]
+    assert {f"logctl group delay set {GROUP}" in hint for hint in hints} == {True}
