@@ -40,13 +40,11 @@ def commit_interval_s(evidence: LagEvidence) -> float:
 
 def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
     """Return the longest wait that a partition has had twice, or without any short wait, or before a job's last run."""
-    if place not in evidence.long_waits:
-        return 0.0
-    waits = [wait for wait in evidence.long_waits[place] if evidence.samples[-1].at_s - wait.at_s < _WAITS_KEPT_S]
-    is_prompt, is_only_clue = place in evidence.prompt, (len(waits), evidence.logged_interval_s) == (1, 0)
-    recurring_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if is_only_clue or not wait.is_minimum)])[
-        -1 - is_prompt
-    ]
+    kept_s = evidence.samples[-1].at_s - _WAITS_KEPT_S
+    waits = [wait for wait in evidence.long_waits.get(place, ()) if wait.at_s > kept_s]
+    is_only_clue = (len(waits), evidence.logged_interval_s) == (1, 0)
+    lengths_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if is_only_clue or not wait.is_minimum)])
+    recurring_s = lengths_s[-1 - (place in evidence.prompt)]
     left_s, members = evidence.memberships[-1]
     before_run = (wait.seconds for wait in waits if not members and abs(left_s - wait.at_s) < wait.seconds)
     return max([recurring_s, *before_run])

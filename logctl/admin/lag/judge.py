@@ -384,7 +384,7 @@ class _Judge:
         return [bool(row.lag) and age_s(column, row.aged_offset) >= limit_s for column, row in enumerate(self._rows)]
 
     def _moving(self, position: _Position, pace: Pace | None, slow: SlowWord | None) -> LagVerdict:
-        evidence, (column, entry, still_s, *_) = self._evidence, position
+        evidence, (column, entry, *_) = self._evidence, position
         rewinds = [one for one in evidence.rewinds.get(entry[:2], ()) if one.from_offset > entry.aged_offset]
         if rewinds and rewinds[-1].at_s > max(self._started_s, self._now_s - _REWIND_SHOWN_S):
             reason = f"the committed offset went back from {rewinds[-1].from_offset} to {entry.committed}"
@@ -407,8 +407,7 @@ class _Judge:
         if slow:
             return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(pace.lag, "record")), never=True, aging=aging)
         if position.suspected_s > self._allowance_s or pace.gain + pace.write_rate <= 0:
-            reason = f"{{}} unread; {duration_text(still_s * 1000)} without progress is too short to count as stalled"
-            return self._undecided(position, reason)
+            return self._undecided(position, "{} unread; the proved standstill is too short to count as stalled")
         if pace.gain > 0:
             return _catching_up(column, pace)._replace(aging=aging)
         reason = "{} unread; the lag grows, but not yet for longer than a burst of records explains"

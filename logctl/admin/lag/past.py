@@ -136,7 +136,8 @@ def _date_standstill(
     later = [until_s for _, until_s in grown if until_s > since_s]
     is_proved = max(later, default=0) - min(later, default=0) >= PATIENCE_S / 2
     step = next((two.offset - one.offset for one, two in pairwise(moves[-2:])), None)
-    is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits
+    is_undisturbed = evidence.rejoined_s < since_s + PATIENCE_S  # a sink would have committed at a change of members
+    is_first_cycle = len(past.log.commits.get(place, ())) == 1 and place in evidence.long_waits and is_undisturbed
     lacks_rhythm = is_first_cycle or (past.is_cut_off and since_s - known_s < _RECENT_S)
     evidence.standstills[place] = Standstill(since_s if is_proved else evidence.watched_s, since_s, step, lacks_rhythm)
 

@@ -30,15 +30,18 @@ def past_times_ms(now_ms):
 def chosen_past(lag, log, columns, now_ms):
     """Return the part of a whole past that logctl reads. `columns`: the ends of each partition at `past_times_ms`."""
     ends = {place: dict(zip(spans.AGES_S, column, strict=True)) for place, column in columns.items()}
-    since_ms = now_ms - spans.SHORT_S * 1000
+    short = _log_since(log, now_ms - spans.SHORT_S * 1000)
+    return spans.short_past(lag, short, ends, now_ms) or spans.past_of(lag, log, ends, now_ms)
+
+
+def _log_since(log, since_ms):
     commits = {place: [one for one in logged if one.at_ms >= since_ms] for place, logged in log.commits.items()}
-    short = log._replace(
+    return log._replace(
         commits={place: logged for place, logged in commits.items() if logged},
         changes=[change for change in log.changes if change.at_ms >= since_ms],
         spans=[(max(from_ms, since_ms), until_ms) for from_ms, until_ms in log.spans[-1:]],
         read_spans=[(max(from_ms, since_ms), until_ms) for from_ms, until_ms in log.read_spans[-1:]],
     )
-    return spans.short_past(lag, short, ends, now_ms) or spans.past_of(lag, log, ends, now_ms)
 
 
 class SimulatedProbes(NamedTuple):
@@ -52,7 +55,7 @@ class SimulatedProbes(NamedTuple):
         if not self.may_read_commits:
             return {}, {}
         app, times_ms = self.app, past_times_ms(wall_ms(self.app.now_s))
-        log = GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))])
+        log = _log_since(GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))]), times_ms[0])
 
         def end_at(number, at_ms):
             position = bisect_right(app.arrivals[number], at_ms + app.event_age_s * 1000, key=wall_ms)

@@ -104,7 +104,7 @@ def steady(
             window(10, (5, 10), (5, 20)),
             READ,
             None,
-            "15 records unread; 10 s without progress is too short to count as stalled",
+            "15 records unread; the proved standstill is too short to count as stalled",
         ),
         (
             window(30, (5, 10), (5, 20), (5, 30), (5, 40)),

@@ -199,3 +199,22 @@ def test_endless_rebalances_are_not_ok_just_after_a_commit(every_s):
     for statement in watcher.statements(700):
         for said in (statement, watcher.single_run()) if watcher.app.now_s > 300 else ():
             assert said.judged.verdict.word != "ok" or (said is not statement and not said.judged.found.total)
+
+
+def test_a_consumer_of_bursts_that_left_during_its_standstill_is_named():
+    """Only one commit lies within the past that is read, so the commits alone show no rhythm."""
+
+    def hangs_and_leaves(app):
+        app.habits, app.interval_s, app.capacity, app.rate = LIBRDKAFKA, 5, 10_000, 0
+        app.start(1)
+        for burst in range(8):
+            app.is_frozen = burst >= 3
+            app.write(50)
+            yield 100
+            if burst == 4:
+                app.start(0)
+            yield 100
+
+    watcher = Watcher(hangs_and_leaves, 0)
+    watcher.play(1500)
+    assert watcher.single_run().warnings == ["Group app has no members"]
