@@ -323,7 +323,7 @@ class SimulatedNode:
         self.broker.cleaner.run = self._clean_aside
         self.broker.scrubber.start(SimulatedScrubJobs(self._process, self._random, self.server))
         self.broker.cleaner.offsets_segment_bytes = _OFFSETS_SEGMENT_BYTES
-        self.broker.cleaner.recent_offsets_bytes = 0
+        self.broker.cleaner.recent_offsets_bytes = 3 * _OFFSETS_SEGMENT_BYTES
         self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
         self.server.tick_soon()
 
