@@ -28,7 +28,8 @@ _STORM_S: Final = 200.0
 _SESSION_S: Final = 40.0
 """How long a rebalance waits for a dead member, at least."""
 _SETTLED_S: Final = 25.0
-_LONG_REBALANCE_S: Final = 15.0
+_LONG_REBALANCE_S: Final = 12.0
+"""Less than the usual time between two scrapes, so that two samples prove a long rebalance."""
 
 
 def commit_interval_s(evidence: LagEvidence) -> float:

@@ -58,7 +58,7 @@ def thin(samples: list[_Sample], span_s: float, *, is_calm: bool = False) -> Non
     now_s = samples[-1].at_s
     while len(samples) > _STEPS and now_s - samples[1].at_s >= span_s:
         del samples[0]
-    is_sparse = is_calm and len(samples) > _STEPS and now_s - samples[-1 - _STEPS].at_s >= _STEPS * _LONG_STEP_S
+    is_sparse = is_calm and now_s - samples[-1 - _STEPS :][0].at_s >= _STEPS * _LONG_STEP_S
     while len(samples) > (_CALM_SAMPLES_KEPT if is_sparse else _SAMPLES_KEPT):
         times_s = [sample.at_s for sample in samples]
         pairs = zip(times_s, times_s[2:-1], strict=False)

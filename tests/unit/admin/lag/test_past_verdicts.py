@@ -218,3 +218,22 @@ def test_a_consumer_of_bursts_that_left_during_its_standstill_is_named():
     watcher = Watcher(hangs_and_leaves, 0)
     watcher.play(1500)
     assert watcher.single_run().warnings == ["Group app has no members"]
+
+
+@pytest.mark.parametrize("every_s", [15, 16, 17])
+@pytest.mark.parametrize("calm_s", range(50, 66, 3))
+def test_a_watcher_keeps_the_samples_that_show_endless_rebalances(every_s, calm_s):
+    """Each commit between two rebalances reaches the end, as the commits of a calm group do."""
+
+    def begins_to_rebalance(app):
+        app.habits, app.interval_s, app.capacity, app.rate = LIBRDKAFKA, 1, 10_000, 2
+        app.start(1)
+        yield calm_s
+        while True:
+            app.rebalance(43)
+            yield 48
+
+    watcher = Watcher(begins_to_rebalance, 0)
+    watcher.every_s = every_s
+    words = [said.judged.verdict.word for said in watcher.statements(600) if watcher.app.now_s > calm_s + 120]
+    assert set(words) == {"behind"}
