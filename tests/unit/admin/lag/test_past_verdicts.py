@@ -221,7 +221,7 @@ def test_a_consumer_of_bursts_that_left_during_its_standstill_is_named():
 
 
 @pytest.mark.parametrize("every_s", [15, 16, 17])
-@pytest.mark.parametrize("calm_s", range(50, 66, 3))
+@pytest.mark.parametrize("calm_s", range(250, 266, 3))
 def test_a_watcher_keeps_the_samples_that_show_endless_rebalances(every_s, calm_s):
     """Each commit between two rebalances reaches the end, as the commits of a calm group do."""
 
