@@ -80,6 +80,8 @@ class LagEvidence:
     has_past: bool = False
     committed_s: float = -math.inf
     """When the group last committed."""
+    resting_s: float = -math.inf
+    """Since when no position has moved, according to the past. A move between two samples clears this time."""
     first_ends: dict[TopicPartition, int] = field(default_factory=dict)
     """The end of each partition without a commit when the partition first had a consumer."""
     record_times: dict[TopicPartition, list[tuple[float, int]]] = field(default_factory=dict)

@@ -80,9 +80,9 @@ def leftover(samples: Sequence[OffsetSample], indexes: Sequence[int]) -> int:
     return int(sorted(end - offset for _, offset, end in positions if offset > 0)[:2] == [1, 1])
 
 
-def rebalancing_since_s(evidence: LagEvidence) -> float:
+def rebalancing_since_s(evidence: LagEvidence, gap_s: float) -> float:
     """Return since when the group has spent most of its time in rebalances, one of them long; otherwise infinity. The
-    past shows only the ends of rebalances, and the waits between the commits."""
+    past shows only the ends of rebalances, and the waits between the commits. Only time after `gap_s` counts."""
     samples, logged_s = evidence.samples, evidence.rebalances_s[0]
     now_s = from_s = samples[-1].at_s
     if any(sample.is_rebalancing for sample in samples[-2:]) and now_s - logged_s < _STORM_S:
@@ -93,17 +93,19 @@ def rebalancing_since_s(evidence: LagEvidence) -> float:
     rebalancing_s = held_s = longest_s = 0.0
     for later, sample in pairwise(reversed(samples)):
         if later.is_rebalancing:
-            from_s, step_s = later.at_s, max(0.0, later.at_s - max(sample.at_s, evidence.gap_s))
+            from_s, step_s = later.at_s, max(0.0, later.at_s - max(sample.at_s, gap_s))
             stable_until_s = sample.at_s
             held_s = (held_s + step_s) * (sample.is_rebalancing and sample.committed == later.committed)
             rebalancing_s, longest_s = rebalancing_s + step_s, max(longest_s, held_s)
         elif stable_until_s - later.at_s >= _SETTLED_S:
             break
-    is_mostly = rebalancing_s >= max(_ENDLESS_S, _REBALANCING_SHARE * (now_s - from_s - _SETTLED_S))
+    is_mostly = rebalancing_s >= max(_ENDLESS_S, _REBALANCING_SHARE * (now_s - max(from_s, gap_s) - _SETTLED_S))
     return from_s if is_mostly and longest_s >= _LONG_REBALANCE_S else math.inf
 
 
 def may_keep_rebalancing(evidence: LagEvidence) -> bool:
-    """Return whether the last two logged rebalances ended a dead member's session apart, and a third may follow."""
+    """Return whether the group keeps rebalancing if outages count too, or whether the last two logged rebalances ended
+    a dead member's session apart, and a third may follow."""
     before_s, last_s = evidence.rebalances_s[-2:]
-    return _SESSION_S <= last_s - before_s < 2 * _SESSION_S and evidence.samples[-1].at_s - last_s < _ENDLESS_S
+    may_follow = _SESSION_S <= last_s - before_s < 2 * _SESSION_S and evidence.samples[-1].at_s - last_s < _ENDLESS_S
+    return may_follow or rebalancing_since_s(evidence, -math.inf) < math.inf

@@ -137,8 +137,8 @@ class _Judge:
         """The age up to which the intervals of commits and samples explain an unread record."""
         self._patience_s = limits.patience_s or patience_for(self._interval_s)
         self._is_written = self._samples[0].ends != self._samples[-1].ends
-        self._rebalancing_s = habits.rebalancing_since_s(evidence)
-        self._may_keep_rebalancing = self._rebalancing_s < math.inf or habits.may_keep_rebalancing(evidence)
+        self._rebalancing_s = habits.rebalancing_since_s(evidence, evidence.gap_s)
+        self._may_keep_rebalancing = habits.may_keep_rebalancing(evidence)
 
     def of_consumer(self, columns: Sequence[int]) -> Iterator[tuple[int, LagVerdict]]:
         """Yield the verdicts on the partitions of one consumer."""
@@ -183,7 +183,8 @@ class _Judge:
         age_s, rhythm_s = evidence.timeline.age_s(column, offset), habits.rhythm_s(evidence, entry[:2])
         since_s = standstill.since_s
         if now_s - evidence.watched_s > (evidence.pattern.interval_s or self._patience_s) + 1 and evidence.has_past:
-            since_s = standstill.suspected_s  # the group has missed a commit under observation
+            # The position has missed a commit under observation. Earlier, it may have waited for other partitions.
+            since_s = min(since_s, max(standstill.suspected_s, evidence.resting_s))
         if now_s - standstill.suspected_s <= min(self._allowance_s, self._patience_s / 2):
             return _Position(column, entry, now_s - since_s, now_s - since_s, age_s, rhythm_s, self._patience_s)
         from_s, is_restarting = self._start_of_consumer(standstill.suspected_s)

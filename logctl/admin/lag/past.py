@@ -67,6 +67,7 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
         grown = [(one.at_s, two.at_s) for one, two in steps if UNKNOWN < one.ends[index] < two.ends[index]]
         writes_s.update(until_s for _, until_s in grown)
         moves = _add_waits(evidence, past.log, timeline, index, known_s)
+        evidence.resting_s = max([evidence.resting_s, *(evidence.time_s(move.at_ms) for move in moves[1:][-1:])])
         _date_standstill(evidence, timeline, index, moves, grown, known_s, past)
     if len(writes_s) >= _WRITES_NEEDED and evidence.watched_s - max(writes_s) <= _RECENT_S:
         evidence.timeline = timeline  # otherwise the topics may get old timestamps, which would give wrong rates

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from operator import ge
 from typing import Final
@@ -103,6 +104,7 @@ def _follow_positions(
 def _add_move(evidence: LagEvidence, index: int, old: PartitionLag, step: int) -> None:
     entry, place = evidence.lag.partitions[index], old[:2]
     at_s = evidence.committed_s = evidence.samples[-1].at_s
+    evidence.resting_s = -math.inf
     from_offset = evidence.samples[-2].committed[index]
     if step < 0:
         return evidence.add_rewind(place, Rewind(at_s, from_offset))

@@ -237,3 +237,35 @@ def test_a_watcher_keeps_the_samples_that_show_endless_rebalances(every_s, calm_
     watcher.every_s = every_s
     words = [said.judged.verdict.word for said in watcher.statements(600) if watcher.app.now_s > calm_s + 120]
     assert set(words) == {"behind"}
+
+
+def test_a_missed_commit_does_not_stall_the_partitions_that_wait_for_their_turn():
+    def works_off_one_backlog_after_another(app):
+        app.habits, app.interval_s, app.rate, app.capacity = LIBRDKAFKA, 5, 0, 1
+        app.write(10_000, 3600)
+        app.paused = set(app.committed) - {0}
+        app.start(1)
+        yield 300
+        app.is_frozen = True
+
+    watcher = Watcher(works_off_one_backlog_after_another, 0)
+    watcher.play(320)
+    assert alarm_in(watcher.single_run()) is None
+    watcher.play(120)
+    assert watcher.single_run().warnings == ["Group app is stalled"]
+
+
+def test_endless_rebalances_are_named_again_after_an_outage():
+    def commits_between_rebalances(app):
+        app.habits, app.interval_s, app.capacity, app.rate = LIBRDKAFKA, 1, 10_000, 2
+        app.start(1)
+        while True:
+            app.rebalance(43)
+            yield 48
+
+    watcher = Watcher(commits_between_rebalances, 0)
+    watcher.every_s = 10
+    assert [*watcher.statements(800)][-1].judged.verdict.word == "behind"
+    watcher.monitor._model.evidence["app"].outage = "a disk is full"
+    words = [said.judged.verdict.word for said in watcher.statements(1000)]
+    assert ("ok" in words, set(words[10:])) == (False, {"behind"})
