@@ -223,7 +223,9 @@ class NodeProcess:
         took_ms = int((time.monotonic() - begun) * 1000)
         server = "" if addresses[0].endswith(":9092") else f" -b {addresses[0]}"
         message = f"Ready at {' and '.join(addresses)} after {took_ms} ms"
-        if self.settings.is_broker and self.settings.listeners[0].protocol == "PLAINTEXT":
+        controllers = self.settings.voters or self.settings.items("controller.quorum.bootstrap.servers")
+        is_alone = self.settings.is_broker and self.settings.is_controller and len(controllers) <= 1
+        if is_alone and self.settings.listeners[0].protocol == "PLAINTEXT":
             message += f"; next: logctl topic create NAME{server}"
         if self._monitor is not None:
             self._log_event("start", f"Metrics are at {self._description.metrics_url}")

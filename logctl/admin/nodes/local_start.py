@@ -56,7 +56,8 @@ def start_folder(folder: Path, flags: StartFlags, reporter: Reporter, carry_out:
         if ready.addresses:
             down = f"logctl down{local_nodes.data_flag(folder)}"
             options = _client_options(folder, ready.addresses, reporter)
-            reporter.note(f"next: logctl topic create NAME {options}; stop the nodes with `{down}`")
+            if flags.node_id is None:
+                reporter.note(f"next: logctl topic create NAME {options}; stop the nodes with `{down}`")
 
     lifecycle.start(folder, flags, reporter, on_ready)
 

@@ -158,7 +158,9 @@ def test_several_nodes_move_restart_and_stay_alike(data: Path) -> None:
     assert [line.split()[0] for line in started.err.splitlines()] == ["node", "node", "node", "next:"]
 
     assert run("node", "stop", "2", "--data", str(data)).code == 0
-    assert run("node", "start", "2", "--data", str(data), "--detach").code == 0
+    returned = run("node", "start", "2", "--data", str(data), "--detach")
+    assert returned.code == 0
+    assert "next:" not in returned.err + (data / "node-2.log").read_text()
     assert run("node", "stop", "2", "--data", str(data)).code == 0
     assert "options kept from the last start: num.partitions=3" in up(data).err
     assert [node["settings"] for node in status(data)] == [{"num.partitions": "3"}] * 3
