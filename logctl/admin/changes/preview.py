@@ -230,7 +230,9 @@ def consequence_lines(
     entries = {
         (entry.label, entry.message, entry.kind == BROKER_CHART and index): entry  # each move has its own chart
         for index, entry in enumerate(consequences)
+        if more is None or not _is_idle_chart(entry)
     }
+    has_chart = any(entry.kind == BROKER_CHART for entry in entries.values())
     unstated = unstated_warnings(warnings, entries.values())
     others = [Consequence("", Severity.WARNING, text) for text in (merged_by_partition(unstated) if more else unstated)]
     groups: dict[tuple[int, str], list[Consequence]] = {}
@@ -246,20 +248,36 @@ def consequence_lines(
             is_warning = entry.severity is Severity.WARNING
             lead = ("! " if is_warning else "  ") + ("" if index else label).ljust(len(blank) - 2)
             line = PreviewLine(entry.message, LineRole.WARNING if is_warning else LineRole.PLAIN, lead)
-            lines.append(_with_chart(line, entry, is_verbose=more is None))
+            lines.append(_with_chart(line, entry, is_verbose=more is None) if has_chart else line)
             if entry.advice and entry.advice != next((later.advice for later in shown[index + 1 : index + 2]), ""):
                 lines.append(PreviewLine(entry.advice, LineRole.ASIDE, blank))
         lines += _rest(len(members) - len(shown), ("warning", "row", "warning", "note")[rank], more, blank)
     return lines
 
 
+def _is_idle_chart(entry: Consequence) -> bool:
+    """Return whether the entry is the chart of moves that shift neither bytes nor traffic, and do not rest on rates."""
+    if entry.kind != BROKER_CHART or entry.fields.get("rates_ms"):
+        return False
+    return all(
+        broker[f"{figure}_before"] == broker[f"{figure}_after"]
+        for broker in entry.fields["brokers"]
+        for figure in ("bytes", "bytes_per_second", "led_bytes_per_second")
+    )
+
+
 def _with_chart(line: PreviewLine, entry: Consequence, *, is_verbose: bool) -> PreviewLine:
+    """Return the line for a preview that has a chart. The source of rates that only the chart uses is left to the
+    verbose preview; gaps in these rates are always named."""
     if entry.kind != BROKER_CHART:
         return line._replace(is_charted=entry.kind == BROKER_LOAD and not is_verbose)
     from logctl.admin.changes.load_chart import load_chart
 
     chart = partial(load_chart, entry.fields["brokers"], shows_all=is_verbose)
-    return line._replace(chart=chart, needs_chart=not entry.fields.get("rates_ms"))
+    if entry.fields.get("rates_ms"):
+        return line._replace(chart=chart)
+    text = line.text if is_verbose else "; ".join(entry.fields.get("gaps", ()))
+    return line._replace(text=text, chart=chart, needs_chart=True, is_charted=not text)
 
 
 def warning_sentences(plan: Plan) -> list[str]:

@@ -97,13 +97,17 @@ def broker_load_consequences(plan: Plan, session: Session) -> Iterator[Consequen
     if not period_ms and is_small_move(brokers):
         yield note(BROKER_CHART, SMALL_MOVE_NOTE, brokers=brokers)
         return
+    from logctl.admin.moves.past_traffic import SHORT_HISTORY
+
     snapshot = with_past_rates(session, snapshot, period_ms)
     source, *caveats = facts_of(snapshot).rate_notes or (
         "rates are unknown, because the cluster reports no partition sizes",
     )
+    gaps = [caveat for caveat in caveats if not caveat.startswith(SHORT_HISTORY)]
     if not period_ms:  # only the chart uses the rates
         source, caveats = "; ".join([source, *caveats]), []
-    yield note(BROKER_CHART, source, brokers=brokers_before_after(snapshot, partitions, after), rates_ms=period_ms)
+    brokers = brokers_before_after(snapshot, partitions, after)
+    yield note(BROKER_CHART, source, brokers=brokers, rates_ms=period_ms, gaps=gaps)
     yield from (note("rates-incomplete", caveat) for caveat in caveats)
 
 

@@ -38,6 +38,7 @@ _SAMPLED_RECORDS: Final = 3
 """The last offsets of a log may be transaction markers."""
 _UNANSWERED: Final = "the search by time failed"
 _MISDATED: Final = "the timestamps are not the times of writing"
+SHORT_HISTORY: Final = "the records cover only a part of that time"
 _UNSIZED: Final = "the size of a record could not be read"
 
 ByPartition = Mapping[TopicPartition, int]
@@ -91,7 +92,7 @@ def past_traffic(
     source = "the present growth of the logs" if is_sampled else f"means of the last {duration_text(period_ms)}"
     notes = [f"rates are {source}; led traffic is writes plus reads by groups"]
     if short := {topic for (topic, _), span_ms in spans_ms.items() if span_ms < 0.9 * period_ms} - compacted:
-        notes.append(f"the records cover only a part of that time for {_named(short)}")
+        notes.append(f"{SHORT_HISTORY} for {_named(short)}")
     for reason in sorted({*gaps.values()}):
         topics = _named(topic for (topic, _), why in gaps.items() if why == reason)
         notes.append(f"rates {'come from a short sample' if present else 'are left out'} for {topics}: {reason}")
