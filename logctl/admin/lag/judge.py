@@ -57,7 +57,7 @@ _CONSOLE_GROUP: Final = "console-consumer-"
 """Without --group, Apache Kafka's console consumer has this prefix and never commits."""
 
 ALL_READ: Final = LagVerdict("ok", "the group has read all records")
-_KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
+_KEEPS_UP: Final = LagVerdict("ok", "the group's commit interval explains its lag")
 _REBALANCING: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
 _OFTEN_REBALANCED: Final = LagVerdict(None, "the group has lately rebalanced again and again", is_pending=True)
 _EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
@@ -507,7 +507,7 @@ def _catching_up(index: int, pace: Pace) -> LagVerdict:
     if pace.reads[0].committed[index] == pace.reads[1].committed[index]:
         reason = "the partition waits while its consumer works off other backlogs"
         return LagVerdict("ok", reason, catch_up_s=catch_up_s, progress="waiting")
-    reason = f"the consumer is catching up, and needs about {duration_text(catch_up_s * 1000)}"
+    reason = f"the consumer needs about {duration_text(catch_up_s * 1000)} for its backlog"
     return LagVerdict("ok", reason, catch_up_s=catch_up_s, progress="catching-up")
 
 

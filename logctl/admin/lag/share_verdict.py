@@ -226,7 +226,7 @@ def _trend(
     if samples[-1].finished <= samples[0].finished:
         return None, f"{unfinished}; the time without progress is too short to count as stalled"
     if finish_rate and _is_fresh(entry, produce_rate):
-        return "ok", f"the group keeps up: its lag is at most the records produced in {_FRESH_S:.0f} s"
+        return "ok", f"the group's lag is at most the records produced in {_FRESH_S:.0f} s"
     lag = counted(entry.lag, "record")
     word = slow_word([LagPoint(sample.at_s, sample.finished, sample.end) for sample in samples], trend_s, False)
     if word == "falling-behind":

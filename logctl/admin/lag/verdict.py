@@ -74,7 +74,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     alike, progress = len(of_worst), worst_verdict.progress
     reason = worst_verdict.reason if len(judged) == 1 else f"{name}: {worst_verdict.reason}"
     if worst == "ok":
-        reason = "the group has read all records" if not any(lags) else "the group keeps up with new records"
+        reason = "the group has read all records" if not any(lags) else "the group reads records as they arrive"
     elif alike > 1:
         reason += f" (and {alike - 1} more partition{'s' if alike > 2 else ''})"
     never = any(verdict.never for _, verdict in judged)
@@ -86,7 +86,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     elif worst == "ok" and progress == "delayed":
         reason = worst_verdict.reason
     elif worst == "ok" and estimates:
-        reason = f"the group is catching up, and needs about {duration_text(max(estimates) * 1000)}"
+        reason = f"the group needs about {duration_text(max(estimates) * 1000)} for its backlog"
         progress = "catching-up"
     return LagVerdict(
         worst,

@@ -59,7 +59,7 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
         and ("at least " if item.get("time_lag_is_minimum") else "") + time_lag_text(item),
         "reads": item["commit_rate"] is not None and rate_count_text(item["commit_rate"]),
         "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
-        "catches up": catch_up not in (None, "-") and str(catch_up),
+        "catches up": catch_up not in (None, "-") and state_of(item) != "catching-up" and str(catch_up),
     }
     fields = [(label, (str(text), "")) for label, text in figures.items() if text]
     remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []

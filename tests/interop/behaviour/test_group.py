@@ -196,7 +196,7 @@ def test_a_group_that_gets_on_is_told_when_it_will_have_caught_up(logctl: Logctl
     reader.join()
     assert (found["verdict"], found["produce_rate"]) == ("ok", 0)
     first, second = found["partitions"]
-    assert first["reason"].startswith("the consumer is catching up")
+    assert first["reason"].startswith("the consumer needs about")
     assert first["commit_rate"] > 0
     assert first["catch_up_ms"] == pytest.approx(1000 * first["lag"] / first["commit_rate"], rel=0.01)
     assert second["catch_up_ms"] is None

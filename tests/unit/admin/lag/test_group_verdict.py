@@ -126,14 +126,14 @@ def steady(
             window(5, (50, 90), (20, 90), (55, 90), (85, 90)),
             READ,
             "ok",
-            "the consumer is catching up, and needs about 833 ms",
+            "the consumer needs about 833 ms for its backlog",
         ),
         # a consumer that is no member: offsets are committed, so records are read
         (
             window(5, (10, 90), (40, 90), (60, 90), (80, 90)),
             UNREAD,
             "ok",
-            "the consumer is catching up, and needs about 2.5 s",
+            "the consumer needs about 2.5 s for its backlog",
         ),
     ],
 )
@@ -179,7 +179,7 @@ def test_a_backlog_that_stays_is_told_from_one_that_grows() -> None:
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
     verdict = judge(steady(20, 5.0, commit=100, produce=100, behind=400), READ)
-    reason = "the group keeps up: its commit interval explains its lag"
+    reason = "the group's commit interval explains its lag"
     assert (verdict.word, verdict.reason) == ("ok", reason)
 
 
@@ -260,6 +260,6 @@ def test_a_group_is_as_well_as_its_worst_partition() -> None:
     partly_known = judge_group([("t-0", fine), ("t-1", unknown)], [0, None])
     assert partly_known[:2] == (None, "t-1: the group has no committed offset")
     assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "the group has read all records")
-    assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up with new records")
+    assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group reads records as they arrive")
     reason = "the group has no committed offset in a topic that this user may describe"
     assert judge_group([], [])[:2] == (None, reason)
