@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
@@ -10,7 +11,7 @@ from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.compaction.listing import LISTED, ListedCompaction, compaction_row, is_settled
+from logctl.admin.compaction.listing import LISTED, ListedCompaction, by_topic, compaction_row, is_settled
 from logctl.admin.listings.listing import View
 from logctl.common.errors import UsageError
 
@@ -22,6 +23,7 @@ Topics = Annotated[tuple[str, ...], Argument("The names of the compacted topics.
 CompactedTopics = Annotated[
     tuple[str, ...], Argument("Topic names or shell patterns. Default: all compacted topics.", "TOPIC")
 ]
+Partitions = Annotated[bool, Argument("Show a row for each partition on a terminal too, as all other output does.")]
 Replicas = Annotated[bool, Argument("Also list follower replicas, which are compacted independently of the leader.")]
 
 
@@ -30,33 +32,39 @@ Replicas = Annotated[bool, Argument("Also list follower replicas, which are comp
 
 @read(
     LISTED,
-    example="prices --watch 2",
+    example="prices --partitions --watch 2",
     watch=Repeat(),
     fact=RowsFact("compactions", ListedCompaction),
 )
-def status(session: Session, topics: CompactedTopics = (), *, replicas: Replicas = False) -> View:
-    """Show each partition's dirty ratio, what delays its compaction, and log cleaner failures.
+def status(
+    session: Session, topics: CompactedTopics = (), *, partitions: Partitions = False, replicas: Replicas = False
+) -> View:
+    """Show the dirty ratio of compacted topics, what delays their compaction, and log cleaner failures.
 
     Only logctl nodes report all of these. For other clusters, only sizes and settings are shown.
     """
-    return _status(session, topics, replicas)
+    return _status(session, topics, partitions, replicas)
 
 
 @read(LISTED, example="prices", watch=Repeat(is_settled, "1s"))
-def watch(session: Session, topics: CompactedTopics = (), *, replicas: Replicas = False) -> View:
+def watch(
+    session: Session, topics: CompactedTopics = (), *, partitions: Partitions = False, replicas: Replicas = False
+) -> View:
     """Show the compaction state every second until no compaction is running, triggered or due.
 
     Only logctl nodes report when compaction has finished. On other clusters, stop the command with Ctrl-C.
     """
-    return _status(session, topics, replicas)
+    return _status(session, topics, partitions, replicas)
 
 
-def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
+def _status(session: Session, topics: Sequence[str], partitions: bool, replicas: bool) -> View:
     from logctl.admin.compaction.compaction import compaction_status
 
     found = compaction_status(session.cluster, topics, session.deadline)
     items = [compaction_row(one) for one in found.replicas if replicas or one.is_leader or one.failure]
-    return LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+    view = LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+    leaders = {(*one.place, one.broker) for one in found.replicas if one.is_leader}
+    return view if partitions or replicas else view._replace(overview=partial(by_topic, leaders=leaders))
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -129,7 +129,7 @@ ReadTopics = Annotated[
 def list_(
     session: Session, groups: Patterns = (), *, state: States = None, kind: Kinds = None, idle: Idle = None
 ) -> View:
-    """List groups of every type, with their states.
+    """List groups of every type, with their states; on a terminal also members, lag and topics.
 
     Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
 
@@ -140,13 +140,20 @@ def list_(
     from logctl.admin.groups.groups import list_groups
     from logctl.common.patterns import is_pattern, report_listed
 
+    def with_lag(view: View) -> View:
+        from logctl.admin.lag.overviews import list_with_lag
+
+        return list_with_lag(session, selection, view)
+
     idle_s = None if idle is None else parse_duration_s(idle)
-    found = list_groups(session.cluster, _selection(groups, (), state, kind), session.deadline)
+    selection = _selection(groups, (), state, kind)
+    found = list_groups(session.cluster, selection, session.deadline)
     if not (state or kind or found.failures):
         names = [name for name in groups if not is_pattern(name)]
         report_listed(names, (group.name for group in found.groups), "group", session.cluster.warn_operator)
     if idle_s is None:
-        return LISTED.view([group_row(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+        view = LISTED.view([group_row(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+        return view._replace(overview=with_lag)
     from logctl.admin.groups.idle_groups import idle_groups
 
     search = idle_groups(session, found.groups, idle_s)
@@ -156,7 +163,9 @@ def list_(
     view = LISTED.view(
         [group_row(group) for group in quiet], {**found.failures, **unknown}, cluster_id=found.cluster_id
     )
-    return view._replace(empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}")
+    return view._replace(
+        empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}", overview=with_lag
+    )
 
 
 @read(DESCRIBED, example="billing")
@@ -169,12 +178,17 @@ def describe(
     state: States = None,
     kind: Kinds = None,
 ) -> View:
-    """Show groups with their coordinator, members and partition assignments.
+    """Show groups with their coordinator, members and assignments; on a terminal also their lag.
 
     A streams group shows its members' tasks, and the topics that keep it from being ready.
     Replaces kafka-consumer-groups --describe with --members and --state.
     """
     from logctl.admin.groups.streams_status import read_statuses
+
+    def with_lag(view: View) -> View:
+        from logctl.admin.lag.overviews import descriptions_with_lag
+
+        return descriptions_with_lag(session, _selection(groups, named, state, kind), view)
 
     found = _describe(session, groups, named, state, kind)
     statuses = read_statuses(session.cluster, {group.name: group for group in found.groups}, session.deadline)
@@ -184,7 +198,7 @@ def describe(
 
         expiries = expiries_of(session.cluster, found.groups, session.deadline)
     items = [described(group, statuses.get(group.name, ()), expiries.get(group.name)) for group in found.groups]
-    return DESCRIBED.view(items, found.failures, cluster_id=found.cluster_id)
+    return DESCRIBED.view(items, found.failures, cluster_id=found.cluster_id)._replace(overview=with_lag)
 
 
 @read(MEMBERS, example="billing -o wide", watch=Repeat(), fact=MEMBERS_FACT)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, TypedDict
+from collections.abc import Container, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, moment, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster, View
@@ -67,6 +67,69 @@ LISTED = Listing(
     ),
     also=OfCluster,
 )
+
+
+_STATES: Final = ("failed", "no leader", "cleaning", "triggered", "due", "dirty", "held", "clean")
+"""From the most important to the least."""
+
+_TOPIC_COLUMNS: Final = (
+    plain("TOPIC", "name"),
+    count("PARTITIONS", "partitions", spare=DETAIL),
+    Column("STATE", lambda topic: topic["state"] + topic["state_share"], value=lambda topic: topic["state"]),
+    size("SIZE", "size_bytes"),
+    _percent("dirty_ratio"),
+    _percent("min_dirty_ratio")._replace(wide=True),
+    size("DIRTY-SIZE", "dirty_bytes", wide=True),
+    size("HELD", "held_bytes", spare=USEFUL),
+    plain("HELD-BY", "held_by", spare=USEFUL),
+    moment("LAST", "last_cleaned_ms", wide=True),
+)
+
+
+def topic_state(replicas: Iterable[Mapping[str, Any]]) -> str:
+    """Return the most important state among a topic's replicas."""
+    states = {replica["state"] for replica in replicas}
+    return next((state for state in _STATES if state in states), "unknown")
+
+
+def by_topic(view: View, leaders: Container[tuple[str, int, int]]) -> View:
+    """Return the view with a row for each topic, the internal topics last. `leaders`: the topic, partition and broker
+    of the replicas whose bytes count."""
+    replicas: dict[str, list[Mapping[str, Any]]] = {}
+    for row in view.items:
+        replicas.setdefault(row["topic"], []).append(row)
+    names = sorted(replicas, key=lambda name: (name.startswith("_"), name))
+    topics = [_topic_row(name, replicas[name], leaders) for name in names]
+    failure = plain("FAILURE", "failure", prose=True, wide=not any(topic["failure"] for topic in topics))
+    is_unreported = any(topic["state"] == "unknown" for topic in topics)
+    notes = ["this cluster reports only the sizes and settings of compacted topics"] if is_unreported else []
+    return view._replace(items=topics, columns=(*_TOPIC_COLUMNS, failure), footnotes=notes)
+
+
+def _topic_row(
+    name: str, replicas: Sequence[Mapping[str, Any]], leaders: Container[tuple[str, int, int]]
+) -> dict[str, Any]:
+    leading = [row for row in replicas if (name, row["partition"], row["broker"]) in leaders]
+    state, partitions = topic_state(replicas), len({row["partition"] for row in replicas})
+    in_state = len({row["partition"] for row in replicas if row["state"] == state})
+    failures = (f"{row['name']} on broker {row['broker']}: {row['failure']}" for row in replicas if row["failure"])
+
+    def known(field: str) -> list[Any]:
+        return [row[field] for row in leading if row[field] is not None]
+
+    return {
+        "name": name,
+        "partitions": partitions,
+        "state": state,
+        "state_share": f" ({in_state})" if in_state < partitions else "",
+        **{
+            field: sum(known(field)) if len(known(field)) == partitions else None
+            for field in ("size_bytes", "dirty_bytes", "held_bytes")
+        },
+        **{field: max(known(field), default=None) for field in ("dirty_ratio", "min_dirty_ratio", "last_cleaned_ms")},
+        "held_by": sorted(filter(None, set(known("held_by")))),
+        "failure": next(failures, None),
+    }
 
 
 def is_settled(view: View) -> bool:

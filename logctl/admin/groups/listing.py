@@ -135,6 +135,11 @@ def with_tasks(columns: Sequence[Column]) -> list[Column]:
     return [column._replace(wide=is_wide.get(column.title, column.wide)) for column in columns]
 
 
+def member_columns(group: Mapping[str, Any]) -> Sequence[Column]:
+    """Return the columns that apply to the members of a described group."""
+    return with_tasks((*_MEMBER_COLUMNS, *_TASK_COLUMNS)) if group["type"] == "streams" else _MEMBER_COLUMNS
+
+
 _OF_STREAMS_MEMBERS = [column for column in with_tasks((*_MEMBER_COLUMNS, *_TASK_COLUMNS)) if not column.wide]
 
 DESCRIBED = Listing(
@@ -144,7 +149,7 @@ DESCRIBED = Listing(
     Nested(
         "members",
         "GROUP",
-        lambda item: _headline(item),
+        lambda item: group_headline(item),
         (
             plain("TYPE", "type"),
             plain("STATE", "state"),
@@ -248,7 +253,7 @@ def _as_lists(assignment: Mapping[str, Sequence[int]] | None) -> dict[str, list[
     return None if assignment is None else {topic: list(numbers) for topic, numbers in assignment.items()}
 
 
-def _headline(item: Mapping[str, Any]) -> str:
+def group_headline(item: Mapping[str, Any]) -> str:
     coordinator = item["coordinator"]
     parts = [
         f"group {item['name']}",

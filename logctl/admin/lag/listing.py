@@ -146,6 +146,7 @@ def time_lag_text(item: Mapping[str, Any]) -> str:
     return ("~" if item.get("time_lag_is_estimate") else "") + duration_text(item["time_lag_ms"])
 
 
+TOTAL_LAG_COLUMN: Final = count("LAG", "total_lag")._replace(cell=total_lag_text)
 TIME_LAG_COLUMN: Final = duration("TIME-LAG", "time_lag_ms")._replace(cell=time_lag_text)
 _ESTIMATE: Final = Column(
     "TIME-LAG-ESTIMATE", lambda item: "yes" if item.get("time_lag_is_estimate") else None, wide=True
@@ -212,7 +213,7 @@ SUMMARY: Final = (
     plain("STATE", "state", spare=USEFUL),
     plain("MEMBERS", "member_count", number=True, wide=True),
     count("PARTITIONS", "partition_count", spare=DETAIL),
-    count("LAG", "total_lag")._replace(cell=total_lag_text),
+    TOTAL_LAG_COLUMN,
     TIME_LAG_COLUMN,
     count("NO-OFFSET", "unknown_count", wide=True),
     count("UNCOMMITTED-LAG", "total_uncommitted_lag", wide=True),
@@ -425,13 +426,29 @@ def _rounded(rate: float | None) -> float | None:
 
 
 def _headline(item: Mapping[str, Any]) -> str:
-    unknown_count = item["unknown_count"]
-    is_partial = item["total_lag_is_minimum"] and item["total_lag"] is not None
-    at_least = "at least " if item.get("time_lag_is_minimum") else ""
     parts = [
         f"group {item['name']}",
         f"state {item['state']}",
         f"partitions {item['partition_count']}",
+        *lag_clauses(item),
+        *(expiry_clauses(item) if item["total_lag"] else []),
+    ]
+    return f"{neutral(', '.join(parts))}\n{neutral(verdict_text(item))}\n"
+
+
+def verdict_text(item: Mapping[str, Any]) -> str:
+    """Return a group's verdict with its reason and remedy."""
+    remedy = f"; {item['remedy']}" if item["remedy"] else ""
+    return f"{state_of(item) or 'no lag verdict'}: {item['reason']}{remedy}"
+
+
+def lag_clauses(item: Mapping[str, Any]) -> list[str]:
+    """Return the figures of a group's headline."""
+    unknown_count = item["unknown_count"]
+    shows_catch_up = item["catch_up_ms"] is not None and state_of(item) != "catching-up"  # else the reason has the time
+    is_partial = item["total_lag_is_minimum"] and item["total_lag"] is not None
+    at_least = "at least " if item.get("time_lag_is_minimum") else ""
+    return [
         f"total lag {'at least ' if is_partial else ''}{count_text(item['total_lag'])}",
         *(f"{label} {text}" for label, text in figure_texts(item).items()),
         *([f"{item['repartition_lag']:,} of it in repartition topics"] if item.get("repartition_lag") else []),
@@ -448,15 +465,11 @@ def _headline(item: Mapping[str, Any]) -> str:
         *([f"oldest unread record {at_least}{time_lag_text(item)} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
-        *([f"catches up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),
+        *([f"catches up in {duration_text(item['catch_up_ms'])}"] if shows_catch_up else []),
         *(["time to catch up: never"] if item["never_catches_up"] and item["lag_rate"] is not None else []),
         *(
             [f"lag grows by {rate_count_text(item['lag_rate'])}"]
             if item["never_catches_up"] and (item["lag_rate"] or 0) > 0
             else []
         ),
-        *(expiry_clauses(item) if item["total_lag"] else []),
     ]
-    verdict = f"{state_of(item) or 'no lag verdict'}: {item['reason']}"
-    remedy = f"; {item['remedy']}" if item["remedy"] else ""
-    return f"{neutral(', '.join(parts))}\n{neutral(verdict + remedy)}\n"

@@ -24,7 +24,8 @@ class Nested(NamedTuple):
     `last_columns`: further columns of the rows, which CSV has after the item's, so that earlier columns keep their
     places. `plain_columns`: the columns of an item's plain table, or None for the usual columns. `brief`: a text
     that replaces the headline and the plain table on a terminal, or None for an item that is shown in full.
-    `last_item_columns`: further columns of the item, with which a row of CSV ends.
+    `last_item_columns`: further columns of the item, with which a row of CSV ends. `second_table`: the columns and
+    rows of a table below the item's own.
     """
 
     field: str
@@ -38,6 +39,7 @@ class Nested(NamedTuple):
     plain_columns: Callable[[Mapping[str, Any]], Sequence[Column] | None] | None = None
     brief: Callable[[Mapping[str, Any]], str | None] | None = None
     last_item_columns: Sequence[Column] = ()
+    second_table: Callable[[Mapping[str, Any]], tuple[Sequence[Column], Sequence[Mapping[str, Any]]]] | None = None
 
     @property
     def item_columns(self) -> Sequence[Column]:
@@ -79,7 +81,8 @@ class View(NamedTuple):
     `empty`: the note in place of a listing without items, where "no" and the noun would mislead. `lines`: a text that
     is printed in place of a table. `footnotes`: notes that follow a table. `reported_errors`: errors
     that the items already describe; they make the document incomplete, and leave the exit code to `outcome`.
-    `picture`: what a terminal shows in place of the plain table and its footnotes."""
+    `picture`: what a terminal shows in place of the plain table and its footnotes. `overview`: turns this view into
+    the table for a terminal, and may send further requests; the errors and the exit code stay those of this view."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -96,6 +99,7 @@ class View(NamedTuple):
     footnotes: Sequence[str] = ()
     reported_errors: Mapping[str, LogctlError] = MappingProxyType({})
     picture: Picture | None = None
+    overview: Callable[[View], View] | None = None
 
     def document(self) -> dict[str, Any]:
         return {

@@ -150,6 +150,7 @@ def _listing(
         if common["schema"]:
             _print_schema(listing)
             return None
+        from logctl.cli.shell.overviews import view_to_show
         from logctl.cli.shell.session import connected
 
         layout = _layout(common)
@@ -164,7 +165,7 @@ def _listing(
             is_table = layout.form in (Format.TABLE, Format.WIDE)
             session = session._replace(on_terminal=is_table and sys.stdout.isatty())
             view = begin(session, **own)(session)
-            output.lay_out(view, layout)
+            output.lay_out(view_to_show(view, layout), layout)
         output.finish(view.errors)
         return view.code
 

@@ -193,6 +193,10 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
         own = nested.plain_columns(item) if nested.plain_columns and is_plain else None
         yield headline + (_table_of(own or columns, rows, layout, left_out, earlier_rows) if rows else "")
         earlier_rows += len(rows or ())
+        second_columns, second_rows = nested.second_table(item) if nested.second_table else ((), ())
+        if second_rows and not layout.columns:
+            shown = [column for column in second_columns if layout.form is Format.WIDE or not column.wide]
+            yield _table_of(shown, second_rows, layout, left_out, earlier_rows)
 
 
 def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:

@@ -18,6 +18,7 @@ from logctl.admin.listings.units import time_text
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format, Layout
+from logctl.cli.shell.overviews import view_to_show
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import LogctlError
 
@@ -34,7 +35,7 @@ def watch(
     view = look()
     try:
         while True:
-            show(view, layout)
+            show(view_to_show(view, layout), layout)
             if not view.errors and until(view):
                 return view.code
             if layout.form is Format.CSV:

@@ -1,0 +1,93 @@
+"""The tables that `group list`, `group describe` and `compact status` have on a terminal."""
+
+from contextlib import closing
+from functools import partial
+
+import pytest
+from confluent_kafka import Consumer
+from support.clients.committed import Committed
+from support.clusters.node import running_node
+from support.fixtures.cli import make_topic, run_in_process
+from support.waiting import wait_until
+
+from logctl.common.errors import DeadlineExceeded
+
+AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
+
+
+def on_terminal(logctl, line):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("support.command_runner._Kept.isatty", lambda stream: True)
+        patch.setattr("logctl.cli.shell.output.terminal_width", lambda: 120)
+        result = logctl(*line.split())
+    assert result.code == 0, result.err
+    return result
+
+
+def rows(result):
+    return [line.split() for line in result.out.splitlines()]
+
+
+def make_groups(logctl, bootstrap, name):
+    """Create the topic, and the groups NAME-a with a lag of 2 and NAME-b with a lag of 10."""
+    make_topic(logctl, name)
+    logctl("record", "produce", name, stdin="x\n" * 12)
+    Committed(bootstrap, f"{name}-a").put(name, {0: 10})
+    Committed(bootstrap, f"{name}-b").put(name, {0: 2})
+
+
+def test_a_terminal_has_the_lag_of_groups_and_a_pipe_only_on_request(logctl, bootstrap, name):
+    make_groups(logctl, bootstrap, name)
+    settings = {"bootstrap.servers": bootstrap, "group.id": f"{name}-a", "enable.auto.commit": False}
+    with closing(Consumer(settings)) as consumer:
+        consumer.subscribe([name])
+        wait_until(lambda: consumer.poll(0.1) is None and consumer.assignment(), "the partition")
+        listed = rows(on_terminal(logctl, f"group list {name}-* --sort -lag"))
+        running = rows(on_terminal(logctl, f"group describe {name}-a"))
+    assert [row[3:] for row in listed] == [["MEMBERS", "LAG", "TOPICS"], ["0", "10", name], ["1", "2", name]]
+    assert [name, "0", "10", "12", "2"] in [row[:5] for row in running]
+    assert running[-1][-1] == f"{name}(0)"
+    assert rows(on_terminal(logctl, f"group describe {name}-b"))[-1][:5] == [name, "0", "2", "12", "10"]
+
+    assert rows(logctl("group", "list", f"{name}-b"))[0] == ["NAME", "TYPE", "STATE"]
+    assert rows(logctl("group", "list", f"{name}-b", "--columns", "lag")) == [["LAG"], ["10"]]
+    for line in (f"group list {name}-b -o json", f"group describe {name}-b --no-headers"):
+        assert on_terminal(logctl, line).out == logctl(*line.split()).out
+
+
+def test_a_lag_that_cannot_be_read_is_a_warning(logctl, bootstrap, name, monkeypatch):
+    def time_out(*arguments):
+        raise DeadlineExceeded("no answer")
+
+    make_groups(logctl, bootstrap, name)
+    monkeypatch.setattr("logctl.admin.groups.lag_reading.edges", time_out)
+    for verb in ("list", "describe"):
+        result = on_terminal(logctl, f"group {verb} {name}-a")
+        assert "Empty" in result.out
+        assert result.err == "warning: the lag could not be read: no answer\n"
+
+
+def test_a_denied_group_is_listed_with_an_unknown_lag(tmp_path):
+    with running_node(tmp_path / "node", AUTHORIZER) as node:
+        logctl = partial(run_in_process, bootstrap=node.address)
+        make_groups(logctl, node.address, "shop")
+        granted = logctl("acl", "grant", "--principal", "User:ann", "--group", "shop-a", "--operation", "read", "-y")
+        assert granted.code == 0, granted.err
+        result = on_terminal(logctl, "group list")
+    assert [row[4] for row in rows(result)] == ["LAG", "-", "10"]
+    assert "shop-a" in result.err
+
+
+def test_compaction_has_a_row_for_each_topic_and_partitions_on_request(logctl, name):
+    make_topic(logctl, name, "--partitions", "3", "-c", "cleanup.policy=compact")
+    for partition in "01":
+        logctl("record", "produce", name, "-K", ":", "--partition", partition, stdin="key:value\n")
+    size = sum(int(row[0]) for row in rows(logctl("compact", "status", name, "--columns", "size", "--no-headers")))
+    [_, topic] = rows(on_terminal(logctl, f"compact status {name}"))
+    assert topic[:6] == [name, "3", "held", "(2)", str(size), "B"]
+    for option in ("--partitions", "--replicas", "--sort broker", "--columns partition,state"):
+        shown = rows(on_terminal(logctl, f"compact status {name} {option}"))
+        assert [row[0] for row in shown[1:]] == [f"{name}:{number}" for number in range(3)]
