@@ -445,7 +445,8 @@ def capabilities(
     chosen = [one for one in found if (everything or one.api in commands) and (one.lacked_by or not lacking)]
     failures = {f"broker {node}": error for node, error in gathered.missing.items()}
     items = [capability_item(offer, commands.get(offer.api, [])) for offer in chosen]
-    return CAPABILITIES.view(items, failures, cluster_id=metadata.cluster_id)
+    view = CAPABILITIES.view(items, failures, cluster_id=metadata.cluster_id)
+    return view._replace(empty="the cluster offers every API that logctl uses")
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

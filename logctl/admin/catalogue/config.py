@@ -19,6 +19,7 @@ from logctl.admin.configs.listing import (
     SettingItem,
     setting_item,
     side_item,
+    with_readable_values,
 )
 from logctl.admin.listings.listing import View
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
@@ -163,7 +164,7 @@ def _described(session: Session, named: Named) -> tuple[dict[Entity, list[Config
 
 def _shown(items: list[SettingItem], failures: Mapping[str, LogctlError], *, several: bool) -> View:
     """The listing; the entity is a column only when there may be several."""
-    view = SETTINGS.view(items, failures)
+    view = SETTINGS.view(items, failures)._replace(overview=with_readable_values)
     if several:
         return view
     return view._replace(columns=[SETTINGS.columns[0]._replace(wide=True), *SETTINGS.columns[1:]])

@@ -107,6 +107,7 @@ def show(
 
 def _report(session: Session, arguments: dict[str, Any], save: str | None) -> View:
     from logctl.admin.moves.continuation import ContinuableMoves
+    from logctl.admin.moves.past_traffic import without_method
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
     from logctl.admin.topics.matching import MatchingChange
@@ -137,7 +138,9 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
         session.front_end.note(
             f"the reassignment plan was saved, but not started; next: logctl reassign execute {quote(save)} {pace}"
         )
-    return PLANNED.view([report], cluster_id=session.cluster.cluster_id)._replace(footnotes=report["notes"])
+    is_brief = session.on_terminal and not (operation.goal and operation.goal.has_rates)
+    notes = without_method(report["notes"]) if is_brief else report["notes"]
+    return PLANNED.view([report], cluster_id=session.cluster.cluster_id)._replace(footnotes=notes)
 
 
 @read(PROGRESS, example="--watch 5s", watch=Repeat(until=lambda view: view.outcome != "pending"))

@@ -192,7 +192,8 @@ def find_hanging_(
         {**producer_item(one.state), "open_ms": since_ms(one.state, now_ms), "transactional_id": one.transactional_id}
         for one in found.hanging
     ]
-    return HANGING.view(items, {**failures, **found.failures}, cluster_id=session.cluster.cluster_id)
+    view = HANGING.view(items, {**failures, **found.failures}, cluster_id=session.cluster.cluster_id)
+    return view._replace(empty="no hanging transaction was found")
 
 
 def _milliseconds(duration: str) -> int:

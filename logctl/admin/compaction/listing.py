@@ -80,7 +80,7 @@ _TOPIC_COLUMNS: Final = (
     _percent("dirty_ratio"),
     _percent("min_dirty_ratio")._replace(wide=True),
     size("DIRTY-SIZE", "dirty_bytes", wide=True),
-    size("HELD", "held_bytes", spare=USEFUL),
+    size("HELD", "held_bytes", wide=True),
     plain("HELD-BY", "held_by", spare=USEFUL),
     moment("LAST", "last_cleaned_ms", wide=True),
 )

@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
-from logctl.admin.listings.listing import Listing, OfCluster
+from logctl.admin.listings.listing import Listing, OfCluster, View
+from logctl.admin.listings.setting_values import readable_value
 
 if TYPE_CHECKING:
     from logctl.client.admin.configs import Config, Entity
@@ -124,3 +125,15 @@ def _side(item: Mapping[str, Any], side: str) -> str:
     if not item[side]["known"]:
         return "(unknown)"
     return "(not shown)" if item["sensitive"] else item[side]["value"] or ""
+
+
+def with_readable_values(view: View) -> View:
+    """Return a view of settings whose times and sizes also have a unit: '86400000 (1 d)'."""
+    [raw] = [column for column in view.columns if column.title == "VALUE"]
+
+    def cell(item: Mapping[str, Any]) -> object:
+        readable = None if item["sensitive"] else readable_value(item["name"], item["value"])
+        return f"{item['value']} ({readable})" if readable else raw.cell(item)
+
+    with_unit = raw._replace(cell=cell, value=raw.value or raw.cell)
+    return view._replace(columns=[with_unit if column is raw else column for column in view.columns])

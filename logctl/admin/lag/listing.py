@@ -446,6 +446,7 @@ def lag_clauses(item: Mapping[str, Any]) -> list[str]:
     """Return the figures of a group's headline."""
     unknown_count = item["unknown_count"]
     shows_catch_up = item["catch_up_ms"] is not None and state_of(item) != "catching-up"  # else the reason has the time
+    shows_never = item["never_catches_up"] and item["lag_rate"] is not None and item["verdict"] != "stopped"
     is_partial = item["total_lag_is_minimum"] and item["total_lag"] is not None
     at_least = "at least " if item.get("time_lag_is_minimum") else ""
     return [
@@ -466,7 +467,7 @@ def lag_clauses(item: Mapping[str, Any]) -> list[str]:
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
         *([f"catches up in {duration_text(item['catch_up_ms'])}"] if shows_catch_up else []),
-        *(["time to catch up: never"] if item["never_catches_up"] and item["lag_rate"] is not None else []),
+        *(["time to catch up: never"] if shows_never else []),
         *(
             [f"lag grows by {rate_count_text(item['lag_rate'])}"]
             if item["never_catches_up"] and (item["lag_rate"] or 0) > 0

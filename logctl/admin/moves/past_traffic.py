@@ -38,7 +38,8 @@ _SAMPLED_RECORDS: Final = 3
 """The last offsets of a log may be transaction markers."""
 _UNANSWERED: Final = "the search by time failed"
 _MISDATED: Final = "the timestamps are not the times of writing"
-SHORT_HISTORY: Final = "the records cover only a part of that time"
+_LED_TRAFFIC: Final = "led traffic is writes plus reads by groups"
+_SHORT_HISTORY: Final = "the records cover only a part of that time"
 _UNSIZED: Final = "the size of a record could not be read"
 
 ByPartition = Mapping[TopicPartition, int]
@@ -90,9 +91,9 @@ def past_traffic(
 
     is_sampled = any(writes.values()) and not record_bytes
     source = "the present growth of the logs" if is_sampled else f"means of the last {duration_text(period_ms)}"
-    notes = [f"rates are {source}; led traffic is writes plus reads by groups"]
+    notes = [f"rates are {source}; {_LED_TRAFFIC}"]
     if short := {topic for (topic, _), span_ms in spans_ms.items() if span_ms < 0.9 * period_ms} - compacted:
-        notes.append(f"{SHORT_HISTORY} for {_named(short)}")
+        notes.append(f"{_SHORT_HISTORY} for {_named(short)}")
     for reason in sorted({*gaps.values()}):
         topics = _named(topic for (topic, _), why in gaps.items() if why == reason)
         notes.append(f"rates {'come from a short sample' if present else 'are left out'} for {topics}: {reason}")
@@ -101,6 +102,11 @@ def past_traffic(
     if not has_all_groups:
         notes.append("reads are left out for groups that this user may not describe, or that did not answer")
     return PastTraffic(writes, {place: rate * readers[place[0]] for place, rate in writes.items()}, tuple(notes))
+
+
+def without_method(notes: Iterable[str]) -> list[str]:
+    """Return the notes, except those that only explain how the rates were measured."""
+    return [note for note in notes if not (note.endswith(_LED_TRAFFIC) or note.startswith(_SHORT_HISTORY))]
 
 
 def _search(

@@ -125,7 +125,7 @@ def _write_rates(plan: Mapping[str, Any]) -> list[str]:
         for when in ("before", "after")
     )
     rates = f"{rate_text(before)} before the reassignment, {rate_text(after)} after"
-    return [f"highest write rate of a broker: {rates}"] if before else []
+    return [f"highest write rate of a broker: {rates}"] if before and rate_text(before) != rate_text(after) else []
 
 
 def _balance_lines(plan: Mapping[str, Any]) -> list[str]:

@@ -71,7 +71,9 @@ def lay_out(view: View, layout: Layout) -> None:
         return
     left_out: dict[str, None] = {}
     nested = view.nested
-    if nested is None or layout.form not in (Format.TABLE, Format.WIDE):
+    if view.empty and not (view.items or view.errors or view.lines) and layout == Layout() and sys.stdout.isatty():
+        note(view.empty)
+    elif nested is None or layout.form not in (Format.TABLE, Format.WIDE):
         (write_data if layout.form is Format.CSV else write)(laid_out(view, layout, left_out))
     else:
         _write_blocks(view, nested, layout, left_out)
@@ -81,10 +83,7 @@ def lay_out(view: View, layout: Layout) -> None:
         note(footnote)
     if left_out:
         flush()
-        note(
-            f"columns not shown at a terminal width of {terminal_width()}: {', '.join(left_out)}; "
-            "show them with -o wide or --columns"
-        )
+        note(f"-o wide also shows {', '.join(left_out)}")
 
 
 def _write_blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None]) -> None:

@@ -1,4 +1,4 @@
-"""The tables that `group list`, `group describe` and `compact status` have on a terminal."""
+"""The tables that differ on a terminal."""
 
 from contextlib import closing
 from functools import partial
@@ -91,3 +91,11 @@ def test_compaction_has_a_row_for_each_topic_and_partitions_on_request(logctl, n
     for option in ("--partitions", "--replicas", "--sort broker", "--columns partition,state"):
         shown = rows(on_terminal(logctl, f"compact status {name} {option}"))
         assert [row[0] for row in shown[1:]] == [f"{name}:{number}" for number in range(3)]
+
+
+def test_settings_have_units_and_an_empty_search_has_a_sentence(logctl, name):
+    make_topic(logctl, name, "-c", "retention.ms=1d")
+    assert "86400000 (1 d)" in on_terminal(logctl, f"config list --topic {name}").out
+    assert "(1 d)" not in logctl("config", "list", "--topic", name).out
+    assert on_terminal(logctl, f"config get --topic {name} retention.ms").out == "86400000\n"
+    assert on_terminal(logctl, f"txn find-hanging {name}")[1:] == ("", "no hanging transaction was found\n")
