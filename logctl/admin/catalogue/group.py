@@ -186,9 +186,10 @@ def describe(
     from logctl.admin.groups.streams_status import read_statuses
 
     def with_lag(view: View) -> View:
+        from logctl.admin.health.causes.mutes import batch_jobs
         from logctl.admin.lag.overviews import descriptions_with_lag
 
-        return descriptions_with_lag(session, _selection(groups, named, state, kind), view)
+        return descriptions_with_lag(session, _selection(groups, named, state, kind), view, batch_jobs)
 
     found = _describe(session, groups, named, state, kind)
     statuses = read_statuses(session.cluster, {group.name: group for group in found.groups}, session.deadline)

@@ -6,7 +6,7 @@ change the exit code.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
 from logctl.admin.contexts.session import Session
@@ -23,6 +23,7 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.listings.wording import counted
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import one_reading
+from logctl.client.routing import Cluster
 from logctl.common.collector import collector_paused
 from logctl.common.errors import LogctlError
 
@@ -62,9 +63,10 @@ def _topics_text(group: Mapping[str, Any]) -> str | None:
     return counted(len(topics), "topic") if len(topics) > _TOPICS_NAMED else ",".join(topics) or None
 
 
-def descriptions_with_lag(session: Session, selection: GroupSelection, view: View) -> View:
+def descriptions_with_lag(
+    session: Session, selection: GroupSelection, view: View, batch_jobs: Callable[[Cluster, int], Collection[str]]
+) -> View:
     """Return the view of `group describe` with the verdict and the table of `group lag` before each group's members."""
-    from logctl.admin.health.causes.mutes import batch_jobs
     from logctl.admin.journal.team_topics import discover_ahead
     from logctl.admin.lag.monitor import LagMonitor
 

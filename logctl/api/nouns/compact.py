@@ -20,14 +20,16 @@ class CompactCommands(Commands):
         self,
         topics: Names = OMITTED,
         *,
+        partitions: bool = False,
         replicas: bool = False,
     ) -> Rows[rows.ListedCompaction]:
-        """Show each partition's dirty ratio, what delays its compaction, and log cleaner failures.
+        """Show the dirty ratio of compacted topics, what delays their compaction, and log cleaner failures.
 
         Returns the rows of `logctl compact status`.
 
         Args:
             topics: Topic names or shell patterns. Default: all compacted topics.
+            partitions: Show a row for each partition on a terminal too, as all other output does.
             replicas: Also list follower replicas, which are compacted independently of the leader.
         """
         return self._read("compact status", locals())

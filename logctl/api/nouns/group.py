@@ -24,7 +24,7 @@ class GroupCommands(Commands):
         type: Names | None = None,
         idle: Duration | None = None,
     ) -> Rows[rows.ListedGroup]:
-        """List groups of every type, with their states.
+        """List groups of every type, with their states; on a terminal also members, lag and topics.
 
         Returns the rows of `logctl group list`.
 
@@ -45,7 +45,7 @@ class GroupCommands(Commands):
         state: Names | None = None,
         type: Names | None = None,
     ) -> Rows[rows.DescribedGroup]:
-        """Show groups with their coordinator, members and partition assignments.
+        """Show groups with their coordinator, members and assignments; on a terminal also their lag.
 
         Returns the rows of `logctl group describe`.
 
