@@ -71,6 +71,18 @@ A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-`
 Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then
 has one line a round.
 
+Changes have the same formats. `table` and `wide` give sentences; in the other formats, stdout has only this data:
+
+| Command | `json`, `yaml` | `csv` | `name` |
+| --- | --- | --- | --- |
+| a change | the result | `kind,name,now` for each resource | the changed resources |
+| its dry run, and `state plan` | the plan, for `--plan` | `kind,name,before,after` | the resources that would change |
+| `playbook run`, `resume`, `rollback` | the run | the run's row of `playbook history` | the run's id |
+| their dry runs | as `playbook plan` | a row for each step | the steps' numbers |
+
+The cells `now`, `before` and `after` hold JSON, and are empty where the resource does not exist. `playbook resume` of a
+finished run prints that run, also with `--dry-run`.
+
 ## Failures in JSON
 
 A command that fails before it has a result prints nothing on stdout. With `LOGCTL_JSON_FAILURES=1` and `-o json`, it

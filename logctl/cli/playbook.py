@@ -180,12 +180,9 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
     playbook = _open(name)
     planned = plan_run(session, playbook, _values(playbook, parameters))
     show_consequences(planned)
-    view = PLANNED.view(
-        [planned_item(one) for one in planned.steps],
-        playbook=playbook.name,
-        cluster_id=planned.cluster_id,
-        warnings=planned.whole().document_warnings(),
-    )._replace(picture=lambda width, *_: ([(line, "")] for line in checklist_text(planned.steps, width).splitlines()))
+    view = _planned_view(planned)._replace(
+        picture=lambda width, *_: ([(line, "")] for line in checklist_text(planned.steps, width).splitlines())
+    )
     try:
         check_rules(session, planned.whole())
     except Declined as refusal:
@@ -244,11 +241,13 @@ def resume(
     from logctl.admin.journal.history import DONE
     from logctl.admin.playbooks.launch import plan_run, refuse_begun_rollback
     from logctl.admin.playbooks.shared_runs import playbook_to_resume
+    from logctl.cli.shell.playbook_run import write_run
     from logctl.cli.shell.session import connected
 
     record = _settled(call, run_id, "resumed")
     if record.state == DONE:
         output.note(f"playbook run {record.run_id} is done; nothing to do")
+        write_run(run_item(record), call.flags.form)
         return Exit.DONE
     refuse_begun_rollback(record)
     playbook = playbook_to_resume(record, name, reload=reload or (name is None and _takes_edit(record, call)))
@@ -270,12 +269,8 @@ def rollback(
       logctl playbook rollback last
     """
     from logctl.admin.playbooks.consequences import with_consequences
-    from logctl.admin.playbooks.launch import raise_first_refusal
     from logctl.admin.playbooks.rollback import plan_rollback
-    from logctl.admin.playbooks.run import PlaybookRun
     from logctl.admin.playbooks.shared_runs import playbook_to_roll_back
-    from logctl.cli.shell.confirm import confirm_plan
-    from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
     from logctl.cli.shell.session import connected
 
     record = _settled(call, run_id, "rolled back")
@@ -283,17 +278,7 @@ def rollback(
     values = _recorded_values(playbook, record, secrets, for_rollback=True)
     with connected(_target(call.target, record), call.timeout) as session:
         back = with_consequences(plan_rollback(session, playbook, values, record), session)
-        show_plan(back, "take back", verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
-        raise_first_refusal(back)
-        if call.flags.dry_run:
-            return _dry(session, back, call, "take back")
-        whole = back.whole("take back")
-        if whole.steps:
-            confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
-        account = PlaybookAccount(call.flags.form)
-        front = _front(call, session, playbook, account, approve)
-        account.follow(PlaybookRun(session, playbook, values, front).back(back))
-    return Exit.DONE
+        return _carry_out(session, back, values, call, approve, is_rollback=True)
 
 
 @cluster_command
@@ -407,25 +392,48 @@ def _recorded_values(
     return recorded_values(playbook, record, given_pairs(pairs or []), asked, for_rollback=for_rollback)
 
 
+def _planned_view(planned: PlaybookPlan) -> View:
+    return PLANNED.view(
+        [planned_item(step) for step in planned.steps],
+        playbook=planned.playbook.name,
+        cluster_id=planned.cluster_id,
+        warnings=planned.whole().document_warnings(),
+    )
+
+
 def _carry_out(
-    session: Session, planned: PlaybookPlan, values: dict[str, Any], call: CommonOptions, approve: bool
+    session: Session,
+    planned: PlaybookPlan,
+    values: dict[str, Any],
+    call: CommonOptions,
+    approve: bool,
+    *,
+    is_rollback: bool = False,
 ) -> int:
+    """Show the plan, and unless this is a dry run, confirm and run its steps. Returns the exit code."""
     from logctl.admin.playbooks.launch import raise_first_refusal
     from logctl.admin.playbooks.run import PlaybookRun
+    from logctl.admin.runner import check_rules
+    from logctl.cli.shell.change_output import write_for_programs
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
 
-    playbook, whole = planned.playbook, planned.whole()
-    show_plan(planned, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
+    verb = "take back" if is_rollback else "run"
+    playbook, whole = planned.playbook, planned.whole(verb)
+    show_plan(planned, verb, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
     raise_first_refusal(planned)
     if call.flags.dry_run:
-        return _dry(session, planned, call)
+        check_rules(session, whole)
+        view = _planned_view(planned)
+        write_for_programs(call.flags.form, view.document(), view.items, view.columns)
+        output.note("nothing was changed: this was a dry run")
+        return Exit.CHANGES if call.flags.exit_code and whole.steps else Exit.DONE
     if whole.steps:
         confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
     session.deadline.renew()
     account = PlaybookAccount(call.flags.form)
     going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve))
-    account.follow(going.events(planned))
+    account.follow(going.back(planned) if is_rollback else going.events(planned))
     return Exit.DONE
 
 
@@ -435,14 +443,6 @@ def _is_confirmed(call: CommonOptions, session: Session) -> bool:
 
     flags = call.flags
     return not flags.dry_run and (flags.confirmed is not None or (flags.yes and session.guard != TYPE_NAME))
-
-
-def _dry(session: Session, planned: PlaybookPlan, call: CommonOptions, verb: str = "run") -> int:
-    from logctl.admin.runner import check_rules
-
-    check_rules(session, planned.whole(verb))
-    output.note("nothing was changed: this was a dry run")
-    return Exit.CHANGES if call.flags.exit_code and planned.whole().steps else Exit.DONE
 
 
 def _front(

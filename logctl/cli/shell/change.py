@@ -19,8 +19,9 @@ from logctl.admin.listings.listing import View
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change, plan_or_continue, resume_plan
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
+from logctl.cli.shell.change_output import PLANNED_CHANGES, is_for_programs, write_for_programs
 from logctl.cli.shell.confirm import can_ask, confirm, confirm_plan, preview_text, warn_of
-from logctl.cli.shell.documents import write_document
+from logctl.cli.shell.documents import warn_if_too_large
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
@@ -164,13 +165,14 @@ def _execute(run: ChangeRun, answer: Confirmation, account: Account) -> None:
 
 def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
     run.validate()
-    is_document = flags.form in (Format.JSON, Format.YAML)
-    if is_document or not _shares_destination():
+    if is_for_programs(flags.form) or not _shares_destination():
         warn_of(run.plan)
-    if is_document:
+    if is_for_programs(flags.form):
         check_rules(run.session, run.plan)
-        max_values = OUTPUT_VALUES_MAX if flags.form is Format.JSON else VALUES_MAX
-        write_document(run.plan.without_implied_changes().document(), flags.form, max_values)
+        document = run.plan.without_implied_changes().document()
+        write_for_programs(flags.form, document, document["changes"], PLANNED_CHANGES)
+        if flags.form in (Format.JSON, Format.YAML):
+            warn_if_too_large(document, OUTPUT_VALUES_MAX if flags.form is Format.JSON else VALUES_MAX)
     else:
         output.write(preview_text(run.plan, flags.verbose))
         output.flush()

@@ -15,7 +15,7 @@ from logctl.common.files.sizes import VALUES_MAX
 DocumentForm = Annotated[Format, typer.Option("-o", "--output", metavar="yaml|json", help="Output format.")]
 
 
-def write_document(document: Mapping[str, Any], form: Format, max_values: int = VALUES_MAX) -> None:
+def write_document(document: Mapping[str, Any], form: Format) -> None:
     """Write the document, with a warning if it has more values than its reader takes.
 
     Raises UsageError for a form that cannot be read again.
@@ -23,6 +23,11 @@ def write_document(document: Mapping[str, Any], form: Format, max_values: int = 
     if form not in (Format.YAML, Format.JSON):
         raise UsageError(f"-o {form.value}: this command writes only yaml or json")
     output.write_document(document, form)
+    warn_if_too_large(document, VALUES_MAX)
+
+
+def warn_if_too_large(document: Mapping[str, Any], max_values: int) -> None:
+    """Warn if the document has more values than the command that reads the document takes."""
     if (values := _count_values(document)) > max_values:
         output.warn(
             f"the output has {values:,} values, but logctl reads at most {max_values:,} from one file; to use the "

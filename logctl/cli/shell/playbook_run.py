@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
-from typing import TypeVar
+from collections.abc import Callable, Mapping
+from typing import Any, TypeVar
 
 from logctl.admin.expressions.parameters import SECRET, PlaybookParameter
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.account import RunAccount, consequences_text, plan_text
 from logctl.admin.playbooks.events import Events
+from logctl.admin.playbooks.listings import RUNS
 from logctl.admin.playbooks.planning import PlaybookPlan
 from logctl.admin.remote.events import RemoteOutput
 from logctl.cli.shell import output
+from logctl.cli.shell.change_output import is_for_programs, write_for_programs
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Pulse
 from logctl.cli.shell.prompts import ask_line, ask_unseen
@@ -33,12 +35,17 @@ def show_plan(plan: PlaybookPlan, verb: str = "run", *, verbose: bool = False, i
     print(text, end="", file=sys.stderr, flush=True)
 
 
+def write_run(run: Mapping[str, Any], form: Format) -> None:
+    """Write a run to stdout, if the format is meant for programs."""
+    write_for_programs(form, run, [run], RUNS.columns)
+
+
 class PlaybookAccount(RunAccount):
     """Prints the events as they come, and once a second the progress."""
 
     def __init__(self, form: Format, *, is_rehearsal: bool = False) -> None:
         self._is_rehearsal = is_rehearsal
-        self._as_data = form in (Format.JSON, Format.YAML)
+        self._as_data = is_for_programs(form)
         self._form = form
         self._pulse = Pulse()
         super().__init__(self._pulse)
@@ -76,7 +83,7 @@ class PlaybookAccount(RunAccount):
             raise
         finally:
             if self.run_id and self._as_data:
-                output.write_document({**self.document(), **failure}, self._form)
+                write_run({**self.document(), **failure}, self._form)
 
     def _show_wait(self, status: str) -> None:
         self._pulse.show_status(status if sys.stderr.isatty() else "")  # a log gets only the changes of a wait

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 import threading
 from collections import Counter
@@ -17,20 +16,15 @@ from logctl.admin.changes.events import (
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.outcomes import progress_text
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.listings.wording import counted
 from logctl.cli.shell import output
+from logctl.cli.shell.change_output import MADE_CHANGES, is_for_programs, write_for_programs
 from logctl.cli.shell.output import Format, Progress
 from logctl.common.errors import LogctlError
 
 _RESULTS_SHOWN: Final = 12
 _EVERY_S: Final = 1.0
-_CHANGES: Final = (
-    plain("KIND", "kind"),
-    plain("NAME", "name"),
-    Column("NOW", lambda change: None if change["now"] is None else json.dumps(change["now"], ensure_ascii=False)),
-)
 _LINES_EVERY: Final = 10
 """Where lines cannot be written over, one in so many."""
 
@@ -88,12 +82,9 @@ class Account(ChangeAccount):
 
     def report(self, form: Format, error: LogctlError | None = None) -> None:
         """Write the result to stdout, if the format is meant for programs."""
-        if form is Format.NAME:
-            output.write("".join(f"{neutral(event.change.resource.name)}\n" for event in self._reported()))
-        if form is Format.CSV:
-            output.write_data(output.as_csv(_CHANGES, self.document()["changes"], headers=True))
-        if form in (Format.JSON, Format.YAML):
-            output.write_document(self.document() | ({"failure": error.document()} if error else {}), form)
+        if is_for_programs(form):
+            document = self.document() | ({"failure": error.document()} if error else {})
+            write_for_programs(form, document, document["changes"], MADE_CHANGES)
 
 
 def _list(what: str, resources: list[Resource]) -> None:

@@ -11,7 +11,7 @@ import pytest
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.reset_files import read_positions
 from logctl.cli.record import input as record_input
-from logctl.cli.shell.documents import write_document
+from logctl.cli.shell.documents import warn_if_too_large, write_document
 from logctl.cli.shell.output import Format
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text
@@ -57,7 +57,9 @@ def test_a_slow_pipe_does_not_use_up_the_timeout(monkeypatch) -> None:
 
 @pytest.mark.parametrize(("max_values", "fits"), [(8, True), (7, False)])
 def test_writer_and_reader_count_the_same_values(capsys, max_values: int, fits: bool) -> None:
-    write_document({"a": [1.5, None, '",[{:,,,,\\'], "b": {}}, Format.JSON, max_values)
+    document = {"a": [1.5, None, '",[{:,,,,\\'], "b": {}}
+    write_document(document, Format.JSON)
+    warn_if_too_large(document, max_values)
     text, warning = capsys.readouterr()
     assert (not json_text.has_too_many_values(text, max_values), not warning) == (fits, fits)
 
