@@ -78,6 +78,14 @@ class Coordinators:
         """Look up the groups' coordinators now. A refusal is left for `ask` to report."""
         self._find(list(groups), {}, CoordinatorAnswers({}, {}, {}), deadline)
 
+    def remember(self, group: str, node_id: int) -> None:
+        """Store the broker that has listed a group. If that broker has left the metadata since, `ask` looks up the
+        group's coordinator."""
+        if broker := self.cluster.brokers.get(node_id):
+            self.of[group] = broker
+        else:
+            self.of.pop(group, None)
+
     def copy(self) -> Coordinators:
         """Return a copy for a read that overlaps with others, since `ask` forgets a coordinator that fails."""
         copy = Coordinators(self.cluster)

@@ -166,7 +166,7 @@ def select_groups(
     listed: dict[str, GroupOverview | None] = {}
     for group in listing.groups:
         listed[group.name] = group
-        coordinators.of[group.name] = coordinators.cluster.brokers[group.coordinator]
+        coordinators.remember(group.name, group.coordinator)
     if not (selection.states or selection.kinds):
         listed.update({name: None for name in exact if name not in listed})
     return listed, dict(listing.failures)

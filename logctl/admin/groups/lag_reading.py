@@ -118,8 +118,10 @@ def _groups_and_positions(
 def describe_listed(
     coordinators: Coordinators, wanted: Mapping[str, GroupOverview | None], deadline: Deadline
 ) -> GroupDescriptions:
-    """Describe the groups, without a request for those that are listed as empty."""
-    empty = {name: listed for name, listed in wanted.items() if listed is not None and _is_empty(listed)}
+    """Describe the groups, without a request for those that a live broker has listed as empty."""
+    empty = {
+        name: listed for name, listed in wanted.items() if listed and _is_empty(listed) and name in coordinators.of
+    }
     described = describe(coordinators, {name: wanted[name] for name in wanted if name not in empty}, deadline)
     for name, listed in empty.items():
         kind, state = listed.kind.lower(), listed.state

@@ -62,7 +62,7 @@ def listed_groups(
         for group in listed.groups:
             if is_wanted(group.name):
                 groups[group.name] = group
-                coordinators.of[group.name] = cluster.brokers[node]
+                coordinators.remember(group.name, node)
     failures.update((f"broker {node}", error) for node, error in failed.items())
     faults = group_coordinator_faults(cluster, leaders, failed, deadline)
     failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))

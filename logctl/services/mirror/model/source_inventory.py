@@ -72,7 +72,8 @@ def _read_topics(
 def _read_groups(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> None:
     coordinators = Coordinators(source)
     groups = _list_groups(source, inventory, deadline)
-    coordinators.of.update((name, source.brokers[group.coordinator]) for name, group in groups.items())
+    for name, group in groups.items():
+        coordinators.remember(name, group.coordinator)
     types = {name: _group_type(group) for name, group in groups.items()}
     failures: Failures = {}
     committed = read_offsets(source, groups, share_names(groups.values()), failures, deadline, coordinators)

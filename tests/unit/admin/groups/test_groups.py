@@ -17,6 +17,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.mirror.model.source_inventory import read_inventory
 from logctl.wire import errors
 from logctl.wire.messages.consumer_group_describe import ConsumerGroupDescribeResponse
 from logctl.wire.messages.consumer_group_describe import DescribedGroup as DescribedConsumerGroup
@@ -339,3 +340,38 @@ def test_a_group_that_a_former_coordinator_still_lists_is_read_from_the_present_
         scripted.brokers[former].answer("ListGroups", lambda request, version: scripted.listed(2))
         [lag] = lag_of_groups(Cluster(client), GroupSelection(), Deadline(30.0), times=AgePrecision.NONE).groups
         assert (lag.total, scripted.brokers[former].count("OffsetFetch")) == (END - COMMITTED, 0)
+
+
+class StoppingBroker(Groups):
+    """Broker 3 lists its groups, hands them over to broker 1, and leaves the metadata."""
+
+    def __init__(self) -> None:
+        super().__init__(dict(THREE), {"t": [1], "__consumer_offsets": [3]})
+        self.pose_as_apache_kafka()
+        self.brokers[3].answer("DescribeGroups", self.hand_over)
+
+    def hand_over(self, request: Any, version: int) -> Any:
+        self.groups |= {"c": 1, "d": 1}
+        self.topics["__consumer_offsets"] = [1]
+        refused = [DescribedGroup(group_id=name, error_code=errors.NOT_COORDINATOR) for name in request.groups]
+        return DescribeGroupsResponse(groups=refused)
+
+    def _metadata(self, request: Any, version: int) -> Any:
+        response = super()._metadata(request, version)
+        response.brokers[:] = [broker for broker in response.brokers if broker.node_id in self.groups.values()]
+        return response
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda cluster: [group.name for group in described(cluster).groups],
+        lambda cluster: [lag.group.name for lag in lag_of_groups(cluster, GroupSelection(), Deadline(30.0)).groups],
+        lambda cluster: sorted(read_inventory(cluster, Deadline(30.0), {}).groups),
+    ],
+    ids=["describe", "lag", "mirror"],
+)
+def test_the_groups_of_a_broker_that_stops_after_the_listing_are_read_from_the_next_coordinator(read: Any) -> None:
+    with StoppingBroker() as scripted, connected(scripted) as cluster:
+        assert read(cluster) == sorted(THREE)
+        assert 3 not in cluster.brokers
