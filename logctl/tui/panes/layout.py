@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 Part = TypeVar("Part")
 
 LEAST_CHART_LINES: Final = 5
+_FIRST_TEXT_LINES: Final = 3
+CHARTS_FROM_LINES: Final = _FIRST_TEXT_LINES + LEAST_CHART_LINES
 _CHART_CELLS: Final = 36
 _TABLE_CELLS: Final = 42
 _MOST_IN_A_ROW: Final = 3
@@ -26,7 +28,8 @@ _STACKED_CHART_LINES: Final = 12
 _LEAST_LINES: Final = {"charts": LEAST_CHART_LINES, "tables": 4}
 _ALL: Final = 1000
 _SHARES: Final = (
-    ("text", 3), ("charts", LEAST_CHART_LINES), ("marks", 2), ("text", 6), ("charts", 7), ("notes", 1), ("tables", 5),
+    ("text", _FIRST_TEXT_LINES), ("charts", LEAST_CHART_LINES),
+    ("marks", 2), ("text", 6), ("charts", 7), ("notes", 1), ("tables", 5),
     ("text", _ALL), ("charts", 9), ("marks", 3), ("charts", 12), ("tables", 8), ("notes", _ALL), ("charts", 18),
     ("marks", 5), ("tables", _ALL), ("marks", 10), ("charts", _ALL),
 )  # fmt: skip

@@ -12,12 +12,13 @@ from textual.containers import Container, Vertical
 from logctl.admin.listings.text import neutral
 from logctl.tui.charts.keys import window_hints
 from logctl.tui.control.error_hints import denied_resource
-from logctl.tui.panes.layout import pane_lines
-from logctl.tui.view import Page, ResourceView, named
+from logctl.tui.data.time_window import TimeWindow
+from logctl.tui.panes.layout import CHARTS_FROM_LINES, pane_lines
+from logctl.tui.view import Detail, Page, ResourceView, named
 from logctl.tui.widgets.charts_view import ChartsView
 from logctl.tui.widgets.columns import ALERT, MUTED, STRONG, WARNING, shortened
 from logctl.tui.widgets.lines_view import ClickableLine, ClickTarget, LinesView, set_title
-from logctl.tui.widgets.styled import Line, Span, width_of
+from logctl.tui.widgets.styled import Line, Span, key_hints, width_of
 from logctl.tui.widgets.tab_line import page_tabs
 from logctl.tui.widgets.table import ItemTable
 
@@ -29,6 +30,9 @@ _DETAIL_FROM_LINES: Final = 16
 _DETAIL_SHARES: Final = (0.38, 0.66)
 """The detail pane's most height, beside a long table and beside a short table."""
 _CHART_SHARES: Final = (0.55, 0.9)
+_LEAST_ROWS: Final = 12
+"""A pane with charts leaves room for so many rows of the table, as long as the pane keeps _LEAST_DETAIL_LINES."""
+_LEAST_DETAIL_LINES: Final = 5
 
 
 class ViewFrame(Vertical):
@@ -108,20 +112,33 @@ class ViewFrame(Vertical):
         if table is None or item is None or detail is None:
             _set_height(self._detail, 0)
             return
-        least, most = (round(share * height) for share in (_CHART_SHARES if view.has_charts else _DETAIL_SHARES))
         rows = len(table.shown) if view.has_charts else table.total
-        room = min(most, max(least, height - lines_above - rows - 2 - _BORDER_LINES)) - _BORDER_LINES
+        room = _pane_height(view, detail, rows, height, lines_above) - _BORDER_LINES
         charts = view.charts(item)
+        chart_keys = window_hints(view.store)
+        if charts.charts and room < CHARTS_FROM_LINES and view.store.window == TimeWindow():
+            detail = detail._replace(is_text_first=True)
+            chart_keys = key_hints([("t" if view.store.is_replay else "←", "charts")])
         lines = pane_lines(detail, charts, view.store.window, self.size.width - _BORDER_CELLS, room)
         wanted = room if charts.charts else len(lines)
         self._tallest = view, max(1, wanted, self._tallest[1] if self._tallest[0] is view else 0)
         _set_height(self._detail, min(room, self._tallest[1]) + _BORDER_LINES)
         hidden = sum(line not in lines for line in detail.lines) if charts.charts else len(detail.lines) - room
         more = [(f"{hidden:,} more {'line' if hidden == 1 else 'lines'}, d shows all", MUTED)] if hidden > 0 else []
-        hints = [("  " * len(more), ""), *window_hints(view.store)] if charts.charts else []
+        hints = [("  " * len(more), ""), *chart_keys] if charts.charts else []
         title = shortened(neutral(detail.title), self.size.width - 2 * _BORDER_CELLS)
         set_title(self._detail, [(title, "")], [*more, *hints])
         self._detail.show(lines)
+
+
+def _pane_height(view: ResourceView, detail: Detail, rows: int, height: int, lines_above: int) -> int:
+    """Return the most lines of the pane, with its border. In a small terminal rows come before charts, unless the pane
+    has the view's main text, or the operator has changed the charts' span or cursor."""
+    least, most = (round(share * height) for share in (_CHART_SHARES if view.has_charts else _DETAIL_SHARES))
+    below_titles = height - lines_above - _BORDER_LINES - 1
+    if view.has_charts and not detail.is_text_first and view.store.window == TimeWindow():
+        least = min(least, max(_LEAST_DETAIL_LINES, below_titles - min(rows, _LEAST_ROWS)))
+    return min(most, max(least, below_titles - rows - 1))
 
 
 def _set_height(widget: LinesView, lines: int) -> None:

@@ -61,3 +61,16 @@ def test_a_broker_shows_its_load_without_a_metrics_endpoint(node):
         dash.wait_until(lambda: store.items(cluster_past(store, 900).name), "the past")
         led, whole = (past_series(store, cluster_past(store, 900).name, name, "writes") for name in (led_by(1), ""))
         assert led == whole
+
+
+def test_a_small_terminal_shows_twelve_rows_until_a_key_asks_for_the_chart(node):
+    names = [f"spare-{number}" for number in range(20)]
+    assert run_command("topic", "create", *names, "-y", "-b", node.address).code == 0
+    with dashboard(node.address, "topics", size=(80, 24)) as dash:
+        dash.wait_for("billing (no members) lag 28")
+        assert dash.app.table.lines == 12
+        dash.press("left")
+        dash.wait_until(lambda: dash.app.table.lines == 6, "the pane to grow")
+        dash.press("escape")
+        dash.wait_until(lambda: dash.app.table.lines == 12, "the pane to shrink")
+    assert run_command("topic", "delete", *names, "-y", "-b", node.address).code == 0
