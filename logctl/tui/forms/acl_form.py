@@ -38,8 +38,6 @@ _RESOURCES: Final = {"topic": "topic", "group": "group", "cluster": "cluster", "
 
 
 class AclForm(HandMadeForm):
-    effect_height = 5
-
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         role = name if name in _ROLES else "deny" if given.get("deny_principal") else "allow"
         resource = next((kind for kind in _RESOURCES if given.get(kind) and name not in _ROLES), "topic")

@@ -51,8 +51,8 @@ class FormModel:
 class HandMadeForm(FormModel):
     """A form for one duty, which shows the effect of its values. `name`: the change that the form was opened for."""
 
-    effect_height: ClassVar[int] = 3
-    """Lines that are kept free at first, for the effect and for fields that appear."""
+    effect_height: ClassVar[int] = 5
+    """The lines that are reserved for the effect."""
     left_out: ClassVar[tuple[str, ...]] = ()
     """The kinds of notes that only the preview shows, because the form has few lines."""
     effect_interval_s: ClassVar[float | None] = None

@@ -9,6 +9,7 @@ from typing import Any, Final
 from textual import events
 from textual.app import App, ComposeResult
 from textual.containers import Horizontal, Vertical, VerticalScroll
+from textual.geometry import Size
 from textual.message import Message
 from textual.widget import Widget
 from textual.widgets import Button
@@ -46,13 +47,14 @@ from logctl.tui.widgets.styled import Line
 
 _TYPING_PAUSE_S: Final = 0.15
 _LABEL_CELLS: Final = 24
-_EFFECT_LINES: Final = 7
 _HELP_LINES: Final = 2
 _COMMAND_LINES: Final = 3
 _MATCHES: Final = 20
 _TABLE_LINES: Final = 4
 """Of the view that stay visible above a long form."""
 _LEAST_FIELD_LINES: Final = 4
+_LATER_FIELD_LINES: Final = 2
+"""The most lines that are reserved for fields that a choice reveals."""
 
 
 class LookupEnded(Message):
@@ -86,8 +88,9 @@ class FormScreen(PanelScreen):
         self._effect_of: FieldValues | None = None
         """The values whose effect is shown or being planned."""
         self._effect_lookup: FormLookup | None = None
-        self._most_height = self._command_height = 1
-        """The most lines so far: fields would move under the mouse if the panel shrank again."""
+        self._command_height = 1
+        self._heights: dict[tuple[Size, int], int] = {}
+        """The lines inside the frame, by the terminal's size and the number of fields."""
         self._looked_up = set(form.lookups())
         cluster = self.dashboard.cluster
         assert cluster is not None, "a replay makes no changes"
@@ -203,18 +206,26 @@ class FormScreen(PanelScreen):
         field_lines = sum(self._rows[field.name].show(field, label_width, width - 1, self.focused) for field in shown)
         self._offer_names(shown)
         self._more.display = isinstance(self.form, HandMadeForm) or len(shown) < len(fields)
-        most = self.most_lines - FRAME_LINES
+        height = self._heights.setdefault((self.app.size, len(self._rows)), self._wanted_height(shown, field_lines))
         if self.is_short:
-            fixed = self._paint_short(width)
+            self._paint_short(width)
         else:
-            fixed = self._paint_help(width) + self._paint_command(width) + 1
-            if isinstance(self.form, HandMadeForm):
-                fixed += self._paint_effect(self.form, label_width, fixed, field_lines)
-            else:
-                show_lines(self._effect_view, ())
-                most = max(most - _TABLE_LINES, fixed + _LEAST_FIELD_LINES)
-        self.size_panel(min(most, fixed + field_lines))
+            below = self._paint_help(width) + self._paint_command(width) + 1
+            self._paint_effect(label_width, height - below, field_lines)
+        self.size_panel(height)
         self.show_keys(self._keys())
+
+    def _wanted_height(self, fields: Sequence[FormField], field_lines: int) -> int:
+        """Return the lines inside the frame, with room for what appears later. The panel stands at the bottom, so
+        each change of its height would move the fields under the mouse."""
+        most = self.most_lines - FRAME_LINES
+        field_lines += min(_LATER_FIELD_LINES, sum(field.is_hidden for field in fields))
+        if self.is_short:
+            return min(most, field_lines + _HELP_LINES)
+        below = 1 + _HELP_LINES + _COMMAND_LINES + 1
+        if isinstance(self.form, HandMadeForm):
+            return min(most, field_lines + self.form.effect_height + below)
+        return min(most, field_lines + below, max(most - _TABLE_LINES, below + _LEAST_FIELD_LINES))
 
     def _offer_names(self, fields: Sequence[FormField]) -> None:
         for field in fields:
@@ -225,25 +236,21 @@ class FormScreen(PanelScreen):
             if isinstance(control, TextControl):
                 control.names = self.form.facts.get(field.names, ())
 
-    def _paint_short(self, width: int) -> int:
+    def _paint_short(self, width: int) -> None:
         """Only a problem, or else the effect."""
         for view in (self._effect_view, self._matches_view, self._command_view):
             show_lines(view, ())
-        return show_lines(
-            self._help_view, clipped([[(self._problem, ALERT)]] if self._problem else self._effect, width, 2)
-        )
+        show_lines(self._help_view, clipped([[(self._problem, ALERT)]] if self._problem else self._effect, width, 2))
 
-    def _paint_effect(self, form: HandMadeForm, label_width: int, fixed: int, field_lines: int) -> int:
-        """The effect takes up the lines that fields and command leave, so that the panel keeps its height."""
-        most = self.most_lines - FRAME_LINES
-        room = max(1, most - fixed - min(field_lines, _LEAST_FIELD_LINES + 4) - 1)
-        lines = clipped(self._effect, self.text_width - label_width, min(room, max(_EFFECT_LINES, most // 3)))
-        others = fixed + field_lines + 1
-        least = len(lines) if self._most_height > 1 else form.effect_height
-        self._most_height = min(most, max(self._most_height, others + max(1, least)))
-        height = max(1, len(lines), self._most_height - others)
+    def _paint_effect(self, label_width: int, room: int, field_lines: int) -> None:
+        """Show the effect below the fields, with which it shares `room` lines. Only a long list of fields scrolls."""
+        if not isinstance(self.form, HandMadeForm):
+            show_lines(self._effect_view, ())
+            return
+        most = max(1, room - min(field_lines, 2 * _LEAST_FIELD_LINES) - 1)
+        lines = clipped(self._effect, self.text_width - label_width, most)
         labelled = [[(("" if y else "Effect").ljust(label_width), MUTED), *line] for y, line in enumerate(lines)]
-        return show_lines(self._effect_view, [(), *labelled], height + 1)
+        show_lines(self._effect_view, [(), *labelled], max(len(lines) + 1, room - field_lines))
 
     def _paint_help(self, width: int) -> int:
         control = self.focused

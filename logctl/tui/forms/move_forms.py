@@ -60,7 +60,7 @@ def _broker_options(known: Sequence[str], given: Sequence[str]) -> dict[str, str
 class _GridForm(HandMadeForm):
     """A form whose effect ends with the grid of partitions by brokers."""
 
-    effect_height = 6
+    effect_height = 10
     left_out = ("racks", "fullest-disk", "broker-load", "broker-chart", "rates-incomplete")
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:

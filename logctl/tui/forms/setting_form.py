@@ -28,7 +28,7 @@ _UNITS_HELP: Final = "Durations and sizes take units: 7d, 12h, 512MiB. A plain n
 class SettingForm(HandMadeForm):
     """Several settings, several entities and secrets are left to the generic form."""
 
-    effect_height = 2
+    effect_height = 4
 
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         settings = pairs_of(texts_of(given.get("settings")))

@@ -258,6 +258,21 @@ def test_a_change_is_made_with_the_mouse_alone(node, run):
     assert run("acl", "list", "--principal", "User:mouse").out.count("cluster") >= 2
 
 
+@pytest.mark.parametrize("size", [(60, 15), SMALL, (140, 40)], ids=str)
+def test_fields_and_buttons_stay_in_place_when_the_effect_arrives(node, run, monkeypatch, size):
+    may_end = threading.Event()
+    monkeypatch.setattr(ResetForm, "effect", lambda *_: may_end.wait(30) and [[("a long effect", "")]] * 30)
+
+    def places(screen):
+        return [y for y, line in enumerate(screen.splitlines()) if "○" in line or "Review" in line]
+
+    with dashboard(node.address, "jobs", size=size) as dash:
+        open_form(dash, "group reset", groups=["a"])
+        before = places(dash.wait_for("planning…"))
+        may_end.set()
+        assert places(dash.wait_for("a long effect")) == before != []
+
+
 def test_the_effect_of_earlier_values_is_never_shown_as_current(node, run, monkeypatch):
     started, may_end = threading.Semaphore(0), threading.Semaphore(0)
 
