@@ -20,6 +20,7 @@ from logctl.admin.listings.text import neutral
 from logctl.common.errors import Cancelled, LogctlError, unexpected
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
@@ -102,7 +103,7 @@ class SecretScreen(Dialog[str | None]):
         with Vertical(classes="dialog"):
             yield Static(neutral(self._purpose), classes="title", markup=False)
             yield Input(password=True, compact=True)
-            yield Static("enter: continue   escape: cancel", classes="keys", markup=False)
+            yield DialogKeys([("enter", "continue"), ("esc", "cancel")])
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         event.stop()

@@ -13,8 +13,8 @@ from textual.widgets import Input, Static
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import LogctlError
 from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 from logctl.tui.dialogs.panel import InertInput, error_text
-from logctl.tui.widgets.styled import content, key_hints
 
 Check = Callable[[str], object]
 """Raises LogctlError for a text that cannot be taken."""
@@ -44,7 +44,7 @@ class AskScreen(Dialog[None]):
             yield Static(self._heading, classes="title", markup=False)
             yield Static("\n".join(map(neutral, self._lines)), classes="help", markup=False)
             yield from (self._input, self._problem)
-            yield Static(content([key_hints([("enter", "go ahead"), ("esc", "cancel")])]), classes="keys")
+            yield DialogKeys([("enter", "go ahead"), ("esc", "cancel")])
 
     def on_input_changed(self, event: Input.Changed) -> None:
         event.stop()

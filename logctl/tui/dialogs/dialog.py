@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Final, TypeVar
+from typing import ClassVar, Final, TypeVar
 
+from textual import events
 from textual.screen import ModalScreen
 
 Answer = TypeVar("Answer")
@@ -16,6 +17,9 @@ class Dialog(ModalScreen[Answer]):
     """A screen in front of the view. It has the classes for the size of the terminal from the start: Textual sets them
     only after the first paint, and styles and arranges everything again then."""
 
+    closes_on_outside_click: ClassVar[bool] = False
+    """For dialogs without input, which a stray click would discard."""
+
     def __init__(self) -> None:
         super().__init__()
         self.add_class(*_SIZE_CLASSES & self.app.screen.classes, update=False)
@@ -24,6 +28,12 @@ class Dialog(ModalScreen[Answer]):
         """Also safe after a second click or key that arrives before the dialog is gone."""
         if self.app.screen is self:
             self.dismiss()
+
+    def on_click(self, event: events.Click) -> None:
+        """Close after a click beside the dialog, except for the rest of the double click that opened the dialog."""
+        is_outside = not any(child.region.contains_point(event.screen_offset) for child in self.children)
+        if self.closes_on_outside_click and is_outside and event.chain == 1:
+            self.close()
 
     async def on_resize(self) -> None:
         """Textual arranges everything once more after the first paint; keys are handled in between."""

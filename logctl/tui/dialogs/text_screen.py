@@ -11,13 +11,14 @@ from textual.widgets import Static
 
 from logctl.admin.listings.text import neutral
 from logctl.tui.dialogs.dialog import Dialog
-from logctl.tui.widgets.styled import content, key_hints
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 
 
 class TextScreen(Dialog[None]):
     """Closed with escape, enter or q."""
 
     AUTO_FOCUS = "VerticalScroll"
+    closes_on_outside_click = True
 
     def __init__(self, title: str, lines: Sequence[str]) -> None:
         super().__init__()
@@ -29,7 +30,7 @@ class TextScreen(Dialog[None]):
             yield Static(self._heading, classes="title", markup=False)
             with VerticalScroll():
                 yield Static("\n".join(self._lines), markup=False)
-            yield Static(content([key_hints([("esc", "back"), ("c", "copy")])]), classes="keys")
+            yield DialogKeys([("esc", "back"), ("c", "copy")])
 
     def on_key(self, event: events.Key) -> None:
         if event.key in ("escape", "enter", "q"):

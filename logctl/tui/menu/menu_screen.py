@@ -11,10 +11,11 @@ from textual.containers import Vertical
 from logctl.admin.listings.text import neutral
 from logctl.tui.data.collect import Item
 from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 from logctl.tui.menu.entries import ActionMenu, MenuEntry
 from logctl.tui.widgets.columns import ALERT, MUTED, TableColumn, shortened
-from logctl.tui.widgets.lines_view import LinesView, set_title
-from logctl.tui.widgets.styled import KEY, cut, key_hints
+from logctl.tui.widgets.lines_view import ClickTarget, set_title
+from logctl.tui.widgets.styled import KEY, cut
 from logctl.tui.widgets.table import ItemTable
 
 if TYPE_CHECKING:
@@ -26,7 +27,7 @@ _FRAME_LINES: Final = 3
 _FRAME_CELLS: Final = 16
 """The border, the keys, the gaps and the scrollbar."""
 _MOVES: Final = {"down": 1, "j": 1, "tab": 1, "up": -1, "k": -1, "shift+tab": -1, "pagedown": 10, "pageup": -10}
-_HINTS: Final = key_hints([("↑ ↓", "select"), ("enter", "choose"), ("esc", "close")])
+_HINTS: Final = (("enter", "choose"), ("esc", "close"), ("↑ ↓", "select"))
 
 
 def _column(field: str, role: str, least: int) -> TableColumn:
@@ -40,6 +41,8 @@ _COLUMNS: Final = (_column("key", KEY, 6), _column("title", "", 32), _column("pr
 
 
 class MenuScreen(Dialog[None]):
+    closes_on_outside_click = True
+
     def __init__(self, menu: ActionMenu) -> None:
         super().__init__()
         self.menu = menu
@@ -49,7 +52,7 @@ class MenuScreen(Dialog[None]):
         self._is_touched = False
         self._box = Vertical(classes="titled active")
         self._table = ItemTable(_COLUMNS, has_titles=False)
-        self._last_line = LinesView(classes="bar")
+        self._last_line = DialogKeys(_HINTS, "bar")
 
     def compose(self) -> ComposeResult:
         with self._box:
@@ -57,7 +60,6 @@ class MenuScreen(Dialog[None]):
             yield self._last_line
 
     def on_mount(self) -> None:
-        self._last_line.show([_HINTS])
         self.refresh_from_store()
 
     def on_resize(self) -> None:  # type: ignore[override]
@@ -85,7 +87,7 @@ class MenuScreen(Dialog[None]):
 
     def on_item_table_moved(self, message: ItemTable.Moved) -> None:
         message.stop()
-        self._last_line.show([_HINTS])
+        self._last_line.show_hints()
 
     def on_item_table_opened(self, message: ItemTable.Opened) -> None:
         message.stop()
@@ -107,13 +109,16 @@ class MenuScreen(Dialog[None]):
 
     def _choose_current(self) -> None:
         if (row := self._table.take_left_item()) is not None:
-            self._last_line.show([[(f"no longer offered: {row['title']}", ALERT)]])
+            self._show_refusal(f"no longer offered: {row['title']}")
         elif self._table.current is not None:
             self._choose(self._table.current["entry"])
 
+    def _show_refusal(self, sentence: str) -> None:
+        self._last_line.show_targets([ClickTarget([(sentence, ALERT)], self._last_line.show_hints)])
+
     def _choose(self, entry: MenuEntry) -> None:
         if not entry.present.applies:
-            self._last_line.show([[(f"{entry.action.title}: {entry.present.text}", ALERT)]])
+            self._show_refusal(f"{entry.action.title}: {entry.present.text}")
         elif self.app.screen is self:
             self.close()
             cast("DashboardApp", self.app).do(entry.action, entry.items)

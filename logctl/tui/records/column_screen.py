@@ -17,8 +17,8 @@ from logctl.admin.records.record_fields import parse_field
 from logctl.common.errors import UsageError
 from logctl.tui.data.collect import Item
 from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 from logctl.tui.records.record_rows import cell_text
-from logctl.tui.records.workbench_keys import WorkbenchKeys
 from logctl.tui.widgets.columns import ALERT
 from logctl.tui.widgets.styled import KEY, Line, content
 
@@ -67,10 +67,12 @@ class ColumnScreen(Dialog[str]):
             yield Input(compact=True, placeholder=hint)
             yield self._options
             yield Static(id="column-problem", classes="line")
-        yield WorkbenchKeys([("enter", "add/remove selected column"), ("esc", "back"), ("↑ ↓", "choose")])
+        yield DialogKeys(
+            [("enter", "add/remove selected column"), ("esc", "back"), ("↑ ↓", "choose")], "workbench-keys"
+        )
 
     def on_mount(self) -> None:
-        if not self.query(WorkbenchKeys):
+        if not self.query(DialogKeys):
             return  # the application ends
         self._list("")
 

@@ -16,8 +16,8 @@ from logctl.admin.records.drafts import HEADER_FORMS, HEX, JSON, NULL, SCHEMA, T
 from logctl.admin.records.numbers import NUMBER_FORMATS
 from logctl.common.errors import UsageError
 from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 from logctl.tui.records.record_draft import COMPACTED, DraftField, DraftSource, RecordDraft, converted
-from logctl.tui.records.workbench_keys import WorkbenchKeys
 from logctl.tui.widgets.columns import ALERT, MUTED, WARNING
 from logctl.tui.widgets.styled import KEY, Span, content
 
@@ -63,7 +63,7 @@ class EditorScreen(Dialog[RecordDraft]):
             )
             yield self._value
             yield Static(id="editor-problem")
-        yield WorkbenchKeys(_HINTS)
+        yield DialogKeys(_HINTS, "workbench-keys")
 
     def _form_choice(self, part: str, field: DraftField) -> Iterator[Widget]:
         if not field.locked:
@@ -71,7 +71,7 @@ class EditorScreen(Dialog[RecordDraft]):
             yield Select(_FORMS[part], value=field.form, allow_blank=False, compact=True, name=part)
 
     def on_mount(self) -> None:
-        if not self.query(WorkbenchKeys):
+        if not self.query(DialogKeys):
             return  # the application ends
         self._value.disabled |= self._forms["value"] == NULL
         is_new = not self._first.value.text and not self._key.disabled

@@ -20,10 +20,10 @@ from logctl.admin.records.decoding import AUTO, PAYLOAD_FORMS, PayloadDecoder
 from logctl.admin.records.search import RecordSearch, exact_term
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 from logctl.tui.records.document_view import DocumentView
 from logctl.tui.records.record_copies import COPIED_BYTES_MAX
 from logctl.tui.records.record_document import RecordDocument, Rows, message_document, record_document, wrapped_rows
-from logctl.tui.records.workbench_keys import WorkbenchKeys
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, content, key_hints
 
@@ -86,10 +86,10 @@ class RecordScreen(Dialog[tuple[int, bool]]):
                 yield self._search
                 yield Static(id="matches")
             yield Static(id="forms", classes="line")
-        yield WorkbenchKeys(_HINTS)
+        yield DialogKeys(_HINTS, "workbench-keys")
 
     def on_mount(self) -> None:
-        if not self.query(WorkbenchKeys):
+        if not self.query(DialogKeys):
             return  # the application ends
         self.query_one("#search").display = False
         self._show_record()

@@ -11,14 +11,14 @@ from textual.widgets import Static, TextArea
 
 from logctl.admin.listings.text import neutral_text
 from logctl.tui.dialogs.dialog import Dialog
-from logctl.tui.widgets.styled import content, key_hints
+from logctl.tui.dialogs.dialog_keys import DialogKeys
 
 _EXAMPLES: Final = (
     "SELECT customer, sum(amount) FROM orders GROUP BY 1\n"
     "SELECT * FROM latest(\"customer-addresses\") WHERE city = 'Oslo'\n"
     "DESCRIBE orders"
 )
-_HINTS: Final = (("enter", "run"), ("ctrl+j", "new line"), ("ctrl+u", "clear the line"), ("esc", "cancel"))
+_HINTS: Final = (("enter", "run"), ("esc", "cancel"), ("ctrl+j", "new line"), ("ctrl+u", "clear the line"))
 
 
 class InertTextArea(TextArea):
@@ -48,7 +48,7 @@ class StatementScreen(Dialog[str]):
             yield Static("SQL statement", classes="title")
             yield Static(_EXAMPLES, classes="help", markup=False)
             yield self._area
-            yield Static(content([key_hints(_HINTS)]), classes="keys")
+            yield DialogKeys(_HINTS)
 
     def on_mount(self) -> None:
         self._area.move_cursor(self._area.document.end)

@@ -113,6 +113,16 @@ class Prompt(Vertical):
         chosen = self._matches[self._place].text if self._matches else None
         self.post_message(self.Entered(self._sign, event.value, chosen))
 
+    def on_descendant_blur(self) -> None:
+        """Close the line when a click or tab has moved the focus, because the view takes no keys while the line is
+        open. A filter is kept, and a command is discarded."""
+        if self.has_class("open") and self.app.app_focus:
+            for line in self.query(Input):
+                if self.screen.focused is not line:
+                    self.post_message(
+                        self.Entered(FILTER, line.value, None) if self._sign == FILTER else self.Left(COMMAND)
+                    )
+
     def on_key(self, event: events.Key) -> None:
         if event.key == "escape":
             event.stop()

@@ -10,7 +10,10 @@ from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.common.errors import UsageError
 from logctl.tui.control.commands import completions, parsed
 from logctl.tui.control.global_actions import ACTIONS
+from logctl.tui.control.switching import SecretScreen
 from logctl.tui.data.cluster import ShownCluster
+from logctl.tui.dialogs.ask_screen import AskScreen
+from logctl.tui.sql.statement_screen import StatementScreen
 from logctl.tui.themes import chosen_theme
 from logctl.tui.view import named
 from logctl.tui.widgets.columns import shortened
@@ -36,6 +39,42 @@ def test_tabs_rows_titles_and_hints_follow_the_mouse():
         click_on(dash, "Members")
         dash.wait_for("Members of shipping")
         click_on(dash, "? help")
+        dash.wait_for("Every view")
+
+
+@pytest.mark.parametrize(("key", "hint"), [("a", "esc close"), ("d", "esc back")])
+def test_a_click_on_the_hint_or_beside_a_dialog_without_input_closes_the_dialog(key, hint):
+    with replayed("groups", size=SMALL) as dash:
+        dash.wait_for("keeping up")
+        for close in (lambda: click_on(dash, hint), lambda: dash.click(0, 0)):
+            dash.press(key)
+            dash.wait_for(hint)
+            dash.click(40, 12)
+            assert len(dash.app.screen_stack) == 2
+            close()
+            dash.wait_until(lambda: len(dash.app.screen_stack) == 1, "the dialog to close")
+
+
+def test_only_a_click_on_the_hint_closes_a_dialog_with_input():
+    with replayed("groups", size=SMALL) as dash:
+        for make in (lambda: AskScreen("File", (), str), lambda: StatementScreen(""), lambda: SecretScreen("Password")):
+            dash.app.call_later(lambda make=make: dash.app.push_screen(make()))
+            dash.wait_for("esc cancel")
+            dash.click(0, 0)
+            click_on(dash, "esc cancel")
+            dash.wait_until_gone("esc cancel")
+
+
+@pytest.mark.parametrize(("sign", "kept"), [("/", "ship"), (":", "")])
+def test_keys_work_after_a_click_on_a_row_while_a_line_is_typed(sign, kept):
+    with replayed("groups", size=SMALL) as dash:
+        dash.wait_for("keeping up")
+        dash.type(f"{sign}ship")
+        dash.wait_for(f"{sign}ship")
+        dash.click(5, 4)
+        dash.wait_until(lambda: not dash.app._prompt.has_class("open"), "the line to close")
+        assert dash.app.filter_text == kept
+        dash.press("?")
         dash.wait_for("Every view")
 
 

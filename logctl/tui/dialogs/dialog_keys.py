@@ -1,4 +1,4 @@
-"""The line of keys below the page of a record and its dialogs. A click on a hint presses its key."""
+"""The line of keys of a dialog. A click on a hint presses its key."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ from logctl.tui.widgets.styled import key_hints, width_of
 _GAP = ClickTarget([("  ", "")])
 
 
-class WorkbenchKeys(ClickableLine):
+class DialogKeys(ClickableLine):
     """Shows the first hints, as many as fit."""
 
-    def __init__(self, hints: Sequence[tuple[str, str]]) -> None:
-        super().__init__(classes="workbench-keys")
+    def __init__(self, hints: Sequence[tuple[str, str]], classes: str = "keys") -> None:
+        super().__init__(classes=classes)
         self._hints = hints
 
     def on_resize(self) -> None:
+        self.show_hints()
+
+    def show_hints(self) -> None:
         targets, room = [], self.size.width
         for key, label in self._hints:
             spans = key_hints([(key, label)])
