@@ -178,14 +178,14 @@ class Dashboard:
         between has, for example, the title of a finished job without the job's results."""
 
         async def run() -> Any:
-            while _awaits_layout(self.app):
+            while awaits_layout(self.app):
                 await asyncio.sleep(_BEAT_S)
             return make()
 
         return self._call(run)
 
 
-def _awaits_layout(app: DashboardApp) -> bool:
+def awaits_layout(app: DashboardApp) -> bool:
     widgets = app.screen.walk_children(Widget, with_self=True)
     return any(widget._layout_required or widget._scroll_required or widget.message_queue_size for widget in widgets)
 
