@@ -63,7 +63,7 @@ def _status(session: Session, topics: Sequence[str], partitions: bool, replicas:
     found = compaction_status(session.cluster, topics, session.deadline)
     items = [compaction_row(one) for one in found.replicas if replicas or one.is_leader or one.failure]
     view = LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
-    leaders = {(*one.place, one.broker) for one in found.replicas if one.is_leader}
+    leaders = {place: leader.node_id for place, leader in session.cluster.leaders.items()}
     return view if partitions or replicas else view._replace(overview=partial(by_topic, leaders=leaders))
 
 

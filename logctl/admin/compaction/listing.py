@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, moment, plain, size
@@ -69,7 +69,7 @@ LISTED = Listing(
 )
 
 
-_STATES: Final = ("failed", "no leader", "cleaning", "triggered", "due", "dirty", "held", "clean")
+_STATES: Final = ("failed", "no leader", "cleaning", "triggered", "due", "unknown", "dirty", "held", "clean")
 """From the most important to the least."""
 
 _TOPIC_COLUMNS: Final = (
@@ -92,24 +92,30 @@ def topic_state(replicas: Iterable[Mapping[str, Any]]) -> str:
     return next((state for state in _STATES if state in states), "unknown")
 
 
-def by_topic(view: View, leaders: Container[tuple[str, int, int]]) -> View:
-    """Return the view with a row for each topic, the internal topics last. `leaders`: the topic, partition and broker
-    of the replicas whose bytes count."""
+def by_topic(view: View, leaders: Mapping[tuple[str, int], int]) -> View:
+    """Return the view with a row for each topic, the internal topics last. `leaders`: of every partition, also of
+    those that no broker has reported."""
+    from logctl.admin.compaction.compaction import CompactedReplica
+
     replicas: dict[str, list[Mapping[str, Any]]] = {}
     for row in view.items:
         replicas.setdefault(row["topic"], []).append(row)
+    for place in leaders.keys() - {(row["topic"], row["partition"]) for row in view.items}:
+        if place[0] in replicas:
+            state = "no leader" if leaders[place] < 0 else "unknown"
+            replicas[place[0]].append(compaction_row(CompactedReplica(place, leaders[place], True, state, None)))
     names = sorted(replicas, key=lambda name: (name.startswith("_"), name))
     topics = [_topic_row(name, replicas[name], leaders) for name in names]
     failure = plain("FAILURE", "failure", prose=True, wide=not any(topic["failure"] for topic in topics))
-    is_unreported = any(topic["state"] == "unknown" for topic in topics)
+    is_unreported = any(row["state"] == "unknown" for row in view.items)
     notes = ["this cluster reports only the sizes and settings of compacted topics"] if is_unreported else []
     return view._replace(items=topics, columns=(*_TOPIC_COLUMNS, failure), footnotes=notes)
 
 
 def _topic_row(
-    name: str, replicas: Sequence[Mapping[str, Any]], leaders: Container[tuple[str, int, int]]
+    name: str, replicas: Sequence[Mapping[str, Any]], leaders: Mapping[tuple[str, int], int]
 ) -> dict[str, Any]:
-    leading = [row for row in replicas if (name, row["partition"], row["broker"]) in leaders]
+    leading = [row for row in replicas if leaders.get((name, row["partition"])) == row["broker"]]
     state, partitions = topic_state(replicas), len({row["partition"] for row in replicas})
     in_state = len({row["partition"] for row in replicas if row["state"] == state})
     failures = (f"{row['name']} on broker {row['broker']}: {row['failure']}" for row in replicas if row["failure"])

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from logctl.admin.changes.account import Display
+from logctl.admin.changes.consequence import Severity
 from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.changes.preview import SHELL_HINT, DrawTable, PreviewLine, consequence_lines, history_text, lines_text
@@ -53,9 +54,11 @@ _SEEN_SHOWN: Final = 10
 """How many changes of a step are listed one by one."""
 
 
-def consequences_text(plan: PlaybookPlan, width: int | None, *, verbose: bool) -> str:
-    """Return the consequences and the warnings of all steps, followed by an empty line."""
-    lines = consequence_lines(plan.consequences, plan.warnings, None if verbose else SHELL_HINT)
+def consequences_text(plan: PlaybookPlan, width: int | None, *, verbose: bool, listed: Container[str] = ()) -> str:
+    """Return the consequences and the warnings of all steps, followed by an empty line. Notes that repeat a `listed`
+    sentence are left out."""
+    kept = (entry for entry in plan.consequences if entry.severity is Severity.WARNING or entry.message not in listed)
+    lines = consequence_lines(kept, plan.warnings, None if verbose else SHELL_HINT)
     return lines_text(lines, width, "  ") + "\n" if lines else ""
 
 
@@ -86,15 +89,17 @@ def plan_text(
     whole = plan.whole(verb)
     text = f"{neutral(whole.title)}    {whole.risk.name.lower()}\n\n" if whole.steps else ""
     is_full = verbose or plan.is_taken_over
-    if is_full or not plan.refusals:
-        text += consequences_text(plan, width, verbose=is_full)
     is_listed = whole.steps or plan.refusals or plan.is_taken_over
     steps = [step for step in plan.steps if step.state != TOLD] if is_listed else []
     if is_confirmed and not (is_full or plan.refusals):
         steps = [step for step in steps if step.state == REMOTE]
     if plan.refusals and not is_full:  # the error repeats the reason, and later steps assume that the step has run
         steps = [*steps[: steps.index(plan.refusals[0])][1 - _SHOWN :], plan.refusals[0]._replace(sentences=())]
-    text += checklist_text(steps if is_full else steps[:_SHOWN], width)
+    shown = steps if is_full else steps[:_SHOWN]
+    if is_full or not plan.refusals:
+        listed = {sentence for step in shown for sentence in step.sentences}
+        text += consequences_text(plan, width, verbose=is_full, listed=listed)
+    text += checklist_text(shown, width)
     if verbose:
         text += history_text(whole.changes, draw)
     elif len(steps) > _SHOWN and not is_full:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.compaction.listing import topic_state
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.topics.listing import LISTED, SIZED, sized
@@ -30,8 +31,6 @@ _NUMBERS: Final = {
     "segment.bytes": int,
 }
 """Settings that decide when a log is cleaned, and how much of it."""
-_STATES: Final = ("failed", "cleaning", "triggered", "due", "dirty", "held", "clean")
-"""The most important one of a topic's partitions is shown."""
 _NO_LIMIT: Final = (1 << 63) - 1
 _BYTES: Final = ("size_bytes", "dirty_bytes", "held_bytes")
 _FAILURES_SHOWN: Final = 3
@@ -100,13 +99,12 @@ def _status(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _summary(name: str, replicas: Sequence[Item]) -> dict[str, Any]:
     """Bytes are those of all replicas."""
-    states = {replica["state"] for replica in replicas}
     reported = [replica for replica in replicas if replica["dirty_bytes"] is not None]
     size, dirty, held = (sum(replica[field] for replica in reported) for field in _BYTES)
     failures = [f"{one['name']} on broker {one['broker']}: {one['failure']}" for one in replicas if one["failure"]]
     return {
         "name": name,
-        "state": next((state for state in _STATES if state in states), "unknown"),
+        "state": topic_state(replicas),
         "uncompacted": None if not reported else (dirty + held) / size if size else 0.0,
         "dirty_bytes": dirty,
         "held_bytes": held,
