@@ -107,7 +107,6 @@ def show(
 
 def _report(session: Session, arguments: dict[str, Any], save: str | None) -> View:
     from logctl.admin.moves.continuation import ContinuableMoves
-    from logctl.admin.moves.past_traffic import without_method
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
     from logctl.admin.topics.matching import MatchingChange
@@ -139,7 +138,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
             f"the reassignment plan was saved, but not started; next: logctl reassign execute {quote(save)} {pace}"
         )
     is_brief = session.on_terminal and not (operation.goal and operation.goal.has_rates)
-    notes = without_method(report["notes"]) if is_brief else report["notes"]
+    notes = [note for note in report["notes"] if not (is_brief and note in schedule.facts.method_notes)]
     return PLANNED.view([report], cluster_id=session.cluster.cluster_id)._replace(footnotes=notes)
 
 

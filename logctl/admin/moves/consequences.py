@@ -97,13 +97,11 @@ def broker_load_consequences(plan: Plan, session: Session) -> Iterator[Consequen
     if not period_ms and is_small_move(brokers):
         yield note(BROKER_CHART, SMALL_MOVE_NOTE, brokers=brokers)
         return
-    from logctl.admin.moves.past_traffic import without_method
-
     snapshot = with_past_rates(session, snapshot, period_ms)
     source, *caveats = facts_of(snapshot).rate_notes or (
         "rates are unknown, because the cluster reports no partition sizes",
     )
-    gaps = without_method(caveats)
+    gaps = [caveat for caveat in caveats if caveat not in facts_of(snapshot).method_notes]
     if not period_ms:  # only the chart uses the rates
         source, caveats = "; ".join([source, *caveats]), []
     brokers = brokers_before_after(snapshot, partitions, after)

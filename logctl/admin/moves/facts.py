@@ -38,7 +38,7 @@ _SAME_VOLUME_BYTES: Final = 64 << 20
 
 class MoveFacts(NamedTuple):
     """`sizes`: of the largest replica of each partition. `write_rates`: the present bytes a second, for throttles.
-    `mean_write_rates`, `read_rates` and `rate_notes`: see `PastTraffic`. `fenced_racks`: the racks of brokers that are
+    `mean_write_rates`, `read_rates` and the notes: see `PastTraffic`. `fenced_racks`: the racks of brokers that are
     down, where the cluster reports them. The obstacles say why no user can move or throttle here."""
 
     log_dirs: tuple[BrokerLogDir, ...] = ()
@@ -51,6 +51,7 @@ class MoveFacts(NamedTuple):
     mean_write_rates: Mapping[TopicPartition, int] = MappingProxyType({})
     read_rates: Mapping[TopicPartition, int] = MappingProxyType({})
     rate_notes: tuple[str, ...] = ()
+    method_notes: tuple[str, ...] = ()
 
     @property
     def closed_brokers(self) -> frozenset[int]:

@@ -40,9 +40,9 @@ def _measure_rates(session: Session, facts: MoveFacts, period_ms: int) -> State:
     from logctl.admin.moves.past_traffic import past_traffic
 
     patience = session.deadline.at_least(_PAST_RATES_S)
-    writes, reads, notes = past_traffic(session.cluster, facts.sizes, facts.write_rates, period_ms, patience)
+    writes, reads, notes, method = past_traffic(session.cluster, facts.sizes, facts.write_rates, period_ms, patience)
     session.deadline.extend(patience.elapsed_s)
-    return {"mean_write_rates": writes, "read_rates": reads, "rate_notes": notes}
+    return {"mean_write_rates": writes, "read_rates": reads, "rate_notes": notes, "method_notes": method}
 
 
 MOVE_FACTS_KIND: Final = ResourceKind(DISKS.kind, observe=_observe)

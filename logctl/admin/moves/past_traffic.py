@@ -38,19 +38,19 @@ _SAMPLED_RECORDS: Final = 3
 """The last offsets of a log may be transaction markers."""
 _UNANSWERED: Final = "the search by time failed"
 _MISDATED: Final = "the timestamps are not the times of writing"
-_LED_TRAFFIC: Final = "led traffic is writes plus reads by groups"
-_SHORT_HISTORY: Final = "the records cover only a part of that time"
 _UNSIZED: Final = "the size of a record could not be read"
 
 ByPartition = Mapping[TopicPartition, int]
 
 
 class PastTraffic(NamedTuple):
-    """Bytes a second. `notes`: a sentence on the source of the rates, then sentences on what was left out."""
+    """Bytes a second. `notes`: a sentence on the source of the rates, then sentences on what was left out.
+    `method_notes`: those of the notes that only explain how the rates were measured."""
 
     writes: ByPartition
     reads: ByPartition
     notes: tuple[str, ...]
+    method_notes: tuple[str, ...] = ()
 
 
 class _Written(NamedTuple):
@@ -91,9 +91,10 @@ def past_traffic(
 
     is_sampled = any(writes.values()) and not record_bytes
     source = "the present growth of the logs" if is_sampled else f"means of the last {duration_text(period_ms)}"
-    notes = [f"rates are {source}; {_LED_TRAFFIC}"]
+    notes = [f"rates are {source}; led traffic is writes plus reads by groups"]
     if short := {topic for (topic, _), span_ms in spans_ms.items() if span_ms < 0.9 * period_ms} - compacted:
-        notes.append(f"{_SHORT_HISTORY} for {_named(short)}")
+        notes.append(f"the records cover only a part of that time for {_named(short)}")
+    method_notes = tuple(notes)
     for reason in sorted({*gaps.values()}):
         topics = _named(topic for (topic, _), why in gaps.items() if why == reason)
         notes.append(f"rates {'come from a short sample' if present else 'are left out'} for {topics}: {reason}")
@@ -101,12 +102,8 @@ def past_traffic(
         notes.append(f"rates may be too low for {_named(undescribed)}: the settings could not be read")
     if not has_all_groups:
         notes.append("reads are left out for groups that this user may not describe, or that did not answer")
-    return PastTraffic(writes, {place: rate * readers[place[0]] for place, rate in writes.items()}, tuple(notes))
-
-
-def without_method(notes: Iterable[str]) -> list[str]:
-    """Return the notes, except those that only explain how the rates were measured."""
-    return [note for note in notes if not (note.endswith(_LED_TRAFFIC) or note.startswith(_SHORT_HISTORY))]
+    reads = {place: rate * readers[place[0]] for place, rate in writes.items()}
+    return PastTraffic(writes, reads, tuple(notes), method_notes)
 
 
 def _search(
