@@ -81,13 +81,14 @@ def test_a_denied_group_is_listed_with_an_unknown_lag(tmp_path):
     assert "shop-a" in result.err
 
 
-def test_compaction_has_a_row_for_each_topic_and_partitions_on_request(logctl, name):
+def test_compaction_has_a_row_for_each_topic_and_partitions_on_request(logctl, engine, name):
     make_topic(logctl, name, "--partitions", "3", "-c", "cleanup.policy=compact")
     for partition in "01":
         logctl("record", "produce", name, "-K", ":", "--partition", partition, stdin="key:value\n")
     size = sum(int(row[0]) for row in rows(logctl("compact", "status", name, "--columns", "size", "--no-headers")))
     [_, topic] = rows(on_terminal(logctl, f"compact status {name}"))
-    assert topic[:6] == [name, "3", "held", "(2)", str(size), "B"]
+    state = "held (2)" if engine == "logctl" else "unknown"
+    assert " ".join(topic).startswith(f"{name} 3 {state} {size} B ")
     for option in ("--partitions", "--replicas", "--sort broker", "--columns partition,state"):
         shown = rows(on_terminal(logctl, f"compact status {name} {option}"))
         assert [row[0] for row in shown[1:]] == [f"{name}:{number}" for number in range(3)]
