@@ -83,6 +83,31 @@ Changes have the same formats. `table` and `wide` give sentences; in the other f
 The cells `now`, `before` and `after` hold JSON, and are empty where the resource does not exist. `playbook resume` of a
 finished run prints that run, also with `--dry-run`.
 
+## Sorting and filtering
+
+`--sort` and `--filter` take the titles of columns, also those that only `-o wide` or CSV shows, and apply to every
+format. The dashboard's `/` takes the same terms. A row must match every term.
+
+    logctl topic size --filter 'size>1GB !test' --sort -size
+    logctl group lag --summary --filter 'lag=0 state=empty' -o name
+
+| Term | Keeps the rows |
+| --- | --- |
+| `pay`, `pay*`, `re:^pay.*v2$` | with this text, shell pattern or regular expression in a name, in any case |
+| `state=empty` | whose cell contains the text; `lag=-` finds unknown values |
+| `records=0`, `lag>=5k` | by number, with `=`, `!=`, `<`, `<=`, `>` or `>=`; in a count, `k` is 1,000 |
+| `size>10MB`, `time-lag>5m`, `dirty>50%` | by size, duration or percentage; a duration needs its unit |
+| `last-write<2026-01-31` | by time, in UTC unless a zone is given |
+| `!TERM` | that do not match the term |
+
+An unknown value sorts last, and matches neither a comparison nor its negation; stderr says how many rows were left out
+for that reason. A lower bound such as `90+` matches `lag>50`, but not `lag=90`. An unlimited retention is longer than
+every duration. A filter changes neither the exit code nor the totals.
+
+Where items hold rows, as groups hold partitions in `group lag`, the rows of all items are sorted together, and each
+item stands where its first row does. `--sort -total-lag` sorts by the group's own column. A filter keeps the matching
+rows with their items; with `-o name` it may compare only the items' own columns.
+
 ## Failures in JSON
 
 A command that fails before it has a result prints nothing on stdout. With `LOGCTL_JSON_FAILURES=1` and `-o json`, it

@@ -280,7 +280,12 @@ class DashboardApp(App[None], inherit_bindings=False):
         shown = [one for one in view.columns() if self.wide or not one.wide] if columns else None
         table.show(items, shown)
         if columns:
-            table.filter(self.filter_text)
+            table.hidden_columns = [column for column in view.columns() if column.wide and not self.wide]
+            try:
+                table.filter(self.filter_text)
+            except UsageError as error:  # the view no longer has the column
+                self._filter("")
+                self.say(f"the filter was cleared: {error.message}", error=True)
 
     # -- readings ------------------------------------------------------------------------------------------------------
 
@@ -342,7 +347,10 @@ class DashboardApp(App[None], inherit_bindings=False):
         if (names := {source.name for source in self._detail_sources()}) != self._detail_names:
             self._detail_names = names
             self.set_timer(_RESTING_S, partial(self._cursor_rests, names))
-        self.collector.visible = [item["name"] for table in self._tables for item in table.window]
+        self.collector.choose_rows(
+            [item["name"] for table in self._tables for item in table.window],
+            {source: rows for table in self._tables for source, rows in table.coverage.wanted.items()},
+        )
         if self._status.notice is None:
             self._status.show_targets(hint_targets(self, self.size.width - 2))
 
@@ -352,6 +360,9 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._top.show([header_line(label, self.store, (*self.view.sources(), HEALTH)[0], self.size.width)])
 
     def on_item_table_moved(self) -> None:
+        self.refresh_frame()
+
+    def on_item_table_rearranged(self) -> None:
         self.refresh_frame()
 
     def _cursor_rests(self, detail_names: set[str]) -> None:
@@ -438,19 +449,23 @@ class DashboardApp(App[None], inherit_bindings=False):
     def on_prompt_changed(self, message: Prompt.Changed) -> None:
         self._filter(message.text)
 
-    def _filter(self, text: str) -> None:
+    def _filter(self, text: str) -> bool:
+        """Return whether the filter could be read. The rows stay as they are otherwise."""
         if not self._tables:
-            return
+            return True
         try:
             self._tables[0].filter(text)
         except UsageError as error:
             self.say(error.message, error=True)
-            return
+            return False
         self._status.clear_notice()
         self.filter_text = text
         self.refresh_frame()
+        return True
 
     def on_prompt_entered(self, message: Prompt.Entered) -> None:
+        if message.sign == FILTER and message.text != self.filter_text and not self._filter(message.text):
+            return  # the rows are still those of a part of the text
         self._close_prompt()
         if message.sign == COMMAND:
             run_command(self, message.text, message.chosen)

@@ -14,12 +14,13 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 from bench.table import verdict
 
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.listings.order import in_order
 from logctl.admin.topics.partition_listing import items_of
 from logctl.admin.topics.topics import FoundTopics
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.partitions import Partitions
-from logctl.tui.widgets.columns import in_order
+from logctl.tui.widgets.coverage import coverage_of
 
 GOALS_MS = {10_000: 20, 100_000: 120}
 
@@ -37,7 +38,8 @@ def view_of(count):
 def refresh_ms(view, column):
     began_s = time.thread_time()
     shown = [item for item in view.items() if not view.internal(item)]
-    in_order(shown, column.value, descending=True)
+    coverage_of(shown, [column], 0)
+    in_order(shown, column.rank or column.value, descending=True)
     return (time.thread_time() - began_s) * 1000
 
 

@@ -44,7 +44,7 @@ def _percent(field: str) -> Column:
         return "-" if value is None or is_misleading else f"{value:.0%}"
 
     title = "DIRTY" if field == "dirty_ratio" else "DUE-FROM"
-    return Column(title, text, number=True, value=lambda item: item[field])
+    return Column(title, text, number=True, value=lambda item: item[field], unit="share")
 
 
 LISTED = Listing(

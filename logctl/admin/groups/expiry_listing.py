@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.columns import Column
+from logctl.admin.listings.columns import Column, unit_of
 from logctl.admin.listings.units import duration_text, time_text
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ def _column(title: str, field: str, text: Callable[[int | None], str | None]) ->
     def value(group: Mapping[str, Any]) -> int | None:
         return group["offsets_expiry"][field] if group.get("offsets_expiry") else None
 
-    return Column(title, lambda group: text(value(group)), value=value, wide=True)
+    return Column(title, lambda group: text(value(group)), value=value, wide=True, unit=unit_of(field))
 
 
 EXPIRY_COLUMNS: Final = (

@@ -137,11 +137,6 @@ def _window_text(row: Mapping[str, Any]) -> str | None:
     return None if size is None else f"{size:,}/{figure_of(row, 'window_limit'):,}"
 
 
-def _front_until_text(row: Mapping[str, Any]) -> str | None:
-    offset = (figure_of(row, "front") or {}).get("offset_until")
-    return None if offset is None else str(offset)
-
-
 def _front_text(row: Mapping[str, Any]) -> str | None:
     front = figure_of(row, "front")
     if not front or not front["delivery_count"]:
@@ -165,6 +160,6 @@ DETAIL_COLUMNS: Final = (
     _figure("SHARED-BY", "members"),
     Column("FRONT-STATE", lambda row: (figure_of(row, "front") or {}).get("state"), wide=True),
     Column("FRONT-MEMBER", lambda row: (figure_of(row, "front") or {}).get("member"), wide=True),
-    Column("FRONT-UNTIL", _front_until_text, True, True),
+    Column("FRONT-UNTIL", lambda row: (figure_of(row, "front") or {}).get("offset_until"), True, True),
     GIVEN_UP_COLUMN,
 )

@@ -141,20 +141,28 @@ def total_lag_text(group: Mapping[str, Any]) -> str:
     return count_text(group["total_lag"]) + ("+" if is_minimum else "")
 
 
+def _is_partial(group: Mapping[str, Any]) -> bool:
+    return bool(group.get("total_lag_is_minimum"))
+
+
 def time_lag_text(item: Mapping[str, Any]) -> str:
     """Format the time lag of a group or a partition, with '~' before an estimate."""
     return ("~" if item.get("time_lag_is_estimate") else "") + duration_text(item["time_lag_ms"])
 
 
-TOTAL_LAG_COLUMN: Final = count("LAG", "total_lag")._replace(cell=total_lag_text)
-TIME_LAG_COLUMN: Final = duration("TIME-LAG", "time_lag_ms")._replace(cell=time_lag_text)
+TOTAL_LAG_COLUMN: Final = count("LAG", "total_lag")._replace(cell=total_lag_text, is_minimum=_is_partial)
+TIME_LAG_COLUMN: Final = duration("TIME-LAG", "time_lag_ms")._replace(
+    cell=time_lag_text, is_minimum=lambda item: item.get("time_lag_is_minimum")
+)
 _ESTIMATE: Final = Column(
     "TIME-LAG-ESTIMATE", lambda item: "yes" if item.get("time_lag_is_estimate") else None, wide=True
 )
 _VERDICT: Final = Column("VERDICT", state_of, value=lambda item: item["verdict"])
 """CSV keeps the level."""
 _PROGRESS: Final = Column("PROGRESS", lambda item: item.get("progress"), wide=True)
-_CATCH_UP: Final = duration("CATCH-UP", "catch_up_ms", wide=True)._replace(cell=catch_up_text)
+_CATCH_UP: Final = duration("CATCH-UP", "catch_up_ms", wide=True)._replace(
+    cell=catch_up_text, key=lambda item: float("inf") if item.get("never_catches_up") else item["catch_up_ms"]
+)
 
 LAG = Listing(
     "groups",
@@ -188,8 +196,8 @@ LAG = Listing(
         (
             plain("TYPE", "type"),
             plain("STATE", "state"),
-            plain("TOTAL-LAG", "total_lag"),
-            plain("MEMBERS", "member_count"),
+            count("TOTAL-LAG", "total_lag")._replace(is_minimum=_is_partial),
+            count("MEMBERS", "member_count"),
         ),
         last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS, _PROGRESS, _ESTIMATE),
         last_item_columns=(*EXPIRY_COLUMNS, plain("OLDEST-UNREAD-TIME", "oldest_unread_time")),

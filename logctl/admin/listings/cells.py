@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
@@ -32,6 +33,11 @@ def plain_cell(value: object) -> object:
 
 def yes_no(value: bool | None) -> str | None:
     return None if value is None else "yes" if value else "no"
+
+
+def limit_value(limit: int | None) -> float | None:
+    """Return a limit for sorts and filters: -1, which means no limit, is larger than every number."""
+    return math.inf if limit is not None and not 0 <= limit < 1 << 62 else limit
 
 
 def joined(numbers: Iterable[int] | None) -> str | None:

@@ -9,6 +9,10 @@ _BYTES: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
 _STEPS_MS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
 
 UNKNOWN: Final = "-"
+NOT_READ: Final = "…"
+"""In the dashboard, a figure that was not read yet."""
+REFUSED: Final = "?"
+"""In the dashboard, a figure that could not be read."""
 
 
 def size_text(size_bytes: float | None) -> str:

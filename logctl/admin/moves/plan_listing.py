@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.changes.consequence import ListedConsequence, consequences_cell
 from logctl.admin.changes.load_chart import CHART_ROWS, load_chart
-from logctl.admin.listings.columns import Column, count, duration, plain, rate, size
+from logctl.admin.listings.columns import Column, count, duration, plain, rate, size, unit_of
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.terminal import shows_only_ascii
 from logctl.admin.listings.text import neutral
@@ -195,13 +195,13 @@ def _change(field: str, text: Callable[[int], str]) -> Column:
     def cell(broker: Mapping[str, Any]) -> str:
         return f"{text(broker[f'{field}_before'])} -> {text(broker[f'{field}_after'])}"
 
-    return Column(field.upper(), cell, number=True, value=lambda broker: broker[f"{field}_after"])
+    return Column(field.upper(), cell, number=True, value=lambda broker: broker[f"{field}_after"], unit=unit_of(field))
 
 
 def _of_worst_topic(when: str, title: str, field: str) -> Column:
-    def cell(plan: Mapping[str, Any]) -> str:
+    def cell(plan: Mapping[str, Any]) -> object:
         topic = plan[f"worst_topic_{when}"]
-        return "" if topic is None else str(topic[field])
+        return None if topic is None else topic[field]
 
     return Column(f"{title}-{when.upper()}", cell, number=field != "name")
 

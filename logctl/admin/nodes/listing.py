@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.listings.cells import address_text, plain_cell
-from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, plain, size
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.listings.units import count_text, duration_text
@@ -136,10 +136,10 @@ DESCRIBED = Listing(
             plain("ALL-SIZE", "size_bytes"),
             plain("RELEASE", "release"),
             plain("METADATA-LAG", "quorum_lag_records"),
-            plain("METADATA-BEHIND", "quorum_lag_ms"),
+            duration("METADATA-BEHIND", "quorum_lag_ms"),
             Column("FEATURES", lambda item: _features(item, ";").strip(" ;") or None),
             *_BUILD_COLUMNS,
-            plain("UPTIME", "uptime_ms"),
+            duration("UPTIME", "uptime_ms"),
         ),
     ),
     OfCluster,

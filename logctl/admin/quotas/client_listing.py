@@ -74,7 +74,7 @@ CLIENTS: Final = Listing(
         rate("IN", "bytes_in_per_s"),
         rate("OUT", "bytes_out_per_s"),
         frequency("RECORDS-IN", "records_in_per_s"),
-        Column("THROTTLED", _throttled, number=True, value=lambda item: item["throttled_percent"]),
+        Column("THROTTLED", _throttled, number=True, value=lambda item: item["throttled_percent"], unit="percent"),
         _names("TOPICS", "topics", 1),
         _names("GROUPS", "groups", 4),
         plain("SOFTWARE", "software", spare=5),

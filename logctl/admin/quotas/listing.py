@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.columns import Column, plain
+from logctl.admin.listings.columns import Column, plain, unit_of
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
@@ -50,7 +50,7 @@ def _column(title: str, key: str) -> Column:
 
         return limit_text(key, quota["limits"][key]) if key in quota["limits"] else None
 
-    return Column(title, cell, number=True, value=lambda quota: quota["limits"].get(key))
+    return Column(title, cell, number=True, value=lambda quota: quota["limits"].get(key), unit=unit_of(key))
 
 
 LIMIT_OF_COLUMN: Final = {

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
+from logctl.admin.listings.cells import limit_value
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, moment, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 from logctl.admin.listings.units import duration_text, size_text
@@ -140,7 +141,7 @@ def _limits(title: str, prefix: str) -> Column:
     def cell(item: Mapping[str, Any]) -> str | None:
         return limits_text(item[f"{prefix}_ms"], item[f"{prefix}_bytes"])
 
-    return Column(title, cell, value=exact, spare=USEFUL)
+    return Column(title, cell, value=exact, spare=USEFUL, unit="ms", key=lambda item: limit_value(item[f"{prefix}_ms"]))
 
 
 def _failing(item: Mapping[str, Any]) -> str | None:

@@ -58,7 +58,9 @@ def lag_text(lag: int | None, is_minimum: bool) -> str:
     return count_text(lag) + ("+" if is_minimum else "")
 
 
-_LAG = count("LAG", "lag")._replace(cell=lambda point: lag_text(point["lag"], point["lag_is_minimum"]))
+_LAG = count("LAG", "lag")._replace(
+    cell=lambda point: lag_text(point["lag"], point["lag_is_minimum"]), is_minimum=lambda point: point["lag_is_minimum"]
+)
 _LAG_BOUND = Column("LAG-BOUND", lambda point: "minimum" if point["lag_is_minimum"] else None, wide=True)
 _EVENTS = Column(
     "EVENTS",

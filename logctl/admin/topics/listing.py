@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.cells import joined
-from logctl.admin.listings.columns import DETAIL, LEADER, Column, count, plain, size
+from logctl.admin.listings.columns import DETAIL, LEADER, Column, count, plain, size, unit_of
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.listings.units import count_text, rate_text, size_text
@@ -150,6 +150,7 @@ BYTES_IN = Column(
     lambda topic: rate_text(topic.get("bytes_in_per_s")),
     number=True,
     value=lambda topic: topic.get("bytes_in_per_s"),
+    unit="bytes",
 )
 SIZED = Listing(
     "topics",
@@ -163,6 +164,8 @@ SIZED = Listing(
             lambda topic: size_text(topic["size_bytes"]) + ("" if topic["complete"] else "+"),
             number=True,
             value=lambda topic: topic["size_bytes"],
+            unit="bytes",
+            is_minimum=lambda topic: not topic["complete"],
         ),
     ),
     also=OfCluster,
@@ -170,7 +173,9 @@ SIZED = Listing(
 
 
 def _optional(title: str, field: str, text: Callable[[Any], object]) -> Column:
-    return Column(title, lambda item: text(item.get(field)), number=True, value=lambda item: item.get(field))
+    return Column(
+        title, lambda item: text(item.get(field)), number=True, value=lambda item: item.get(field), unit=unit_of(field)
+    )
 
 
 def _total_bytes(item: Mapping[str, Any]) -> int | None:
@@ -180,7 +185,7 @@ def _total_bytes(item: Mapping[str, Any]) -> int | None:
 
 REMOTE_SIZES: Final = (
     _optional("REMOTE", "remote_bytes", size_text),
-    Column("TOTAL", lambda item: size_text(_total_bytes(item)), number=True, value=_total_bytes),
+    Column("TOTAL", lambda item: size_text(_total_bytes(item)), number=True, value=_total_bytes, unit="bytes"),
     _optional("REMOTE-ONLY-RECORDS", "remote_only_records", count_text)._replace(spare=DETAIL),
 )
 """Added where a listed topic is tiered."""

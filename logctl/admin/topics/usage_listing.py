@@ -6,7 +6,8 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.columns import DETAIL, USEFUL, Column
+from logctl.admin.listings.cells import limit_value
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column, unit_of
 from logctl.admin.listings.units import count_text, duration_text, size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.unread import UnreadCount
@@ -66,6 +67,12 @@ def _retention_text(usage: Mapping[str, Any]) -> str | None:
     return retention_text(usage)
 
 
+def retained_ms(usage: Mapping[str, Any]) -> float | None:
+    """Return the age at which records are deleted: infinite without a limit, as in a topic that is only compacted."""
+    policy = usage.get("cleanup_policy")
+    return None if policy is None else limit_value(usage["retention_ms"] if "delete" in policy else -1)
+
+
 def _reader_names(usage: Mapping[str, Any]) -> str:
     names = join_names(reader["group"] + ("" if reader["running"] else " (no members)") for reader in usage["readers"])
     if not names and usage.get("application"):
@@ -76,14 +83,21 @@ def _reader_names(usage: Mapping[str, Any]) -> str:
 
 
 def _column(title: str, field: str, text: Callable[[Mapping[str, Any]], object], spare: int = 0) -> Column:
-    return Column(title, lambda item: text(item["usage"]), True, value=lambda item: item["usage"][field], spare=spare)
+    return Column(
+        title,
+        lambda item: text(item["usage"]),
+        True,
+        value=lambda item: item["usage"][field],
+        spare=spare,
+        unit=unit_of(field),
+    )
 
 
 USAGE_COLUMNS: Final = (
     _column("SIZE", "size_bytes", lambda usage: size_text(usage["size_bytes"])),
     _column("RECORDS", "records", lambda usage: count_text(usage["records"]), USEFUL),
     _column("LAST-WRITE", "last_write_ms", last_write_text),
-    _column("RETENTION", "retention_ms", _retention_text, DETAIL),
+    _column("RETENTION", "retention_ms", _retention_text, DETAIL)._replace(key=lambda item: retained_ms(item["usage"])),
     Column(
         "READERS",
         lambda item: _reader_names(item["usage"]),

@@ -372,7 +372,7 @@ STATUS = Listing(
         plain("SETTINGS", "settings", spare=USEFUL),
         plain("HEAP", "heap", wide=True),
         plain("KAFKA-VERSION", "kafka_version", wide=True),
-        Column("STARTED", lambda node: time_text(node["started_ms"] or None), wide=True),
+        Column("STARTED", lambda node: time_text(node["started_ms"] or None), unit="time", wide=True),
         plain("LOG-DIRS", "log_dirs", wide=True),
         plain("METRICS", "metrics_address", wide=True),
     ),

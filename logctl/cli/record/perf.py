@@ -80,7 +80,7 @@ def _latency(title: str, field: str, *, wide: bool = False, spare: int = NEEDED)
     def cell(one: Mapping[str, Any]) -> str | None:
         return None if one[field] is None else f"{one[field]:.1f} ms"
 
-    return Column(title, cell, number=True, wide=wide, value=lambda one: one[field], spare=spare)
+    return Column(title, cell, number=True, wide=wide, value=lambda one: one[field], spare=spare, unit="ms")
 
 
 PERF = Listing(

@@ -75,6 +75,7 @@ _SHOWING: Final[Flags] = {
     "form": (options.Output, Format.TABLE),
     "columns": (options.Columns, None),
     "sort": (options.Sort, None),
+    "filter_terms": (options.Filter, None),
     "no_headers": (options.NoHeaders, False),
     "schema": (options.ShowSchema, False),
 }
@@ -424,7 +425,8 @@ def _to_cluster(common: dict[str, Any]) -> ClusterTarget:
 
 def _layout(common: dict[str, Any]) -> Layout:
     columns = tuple(title for title in (common["columns"] or "").split(",") if title.strip())
-    return Layout(common["form"], not common["no_headers"], columns, common["sort"] or "")
+    terms = " ".join(common["filter_terms"] or ())
+    return Layout(common["form"], not common["no_headers"], columns, common["sort"] or "", terms)
 
 
 def _print_schema(listing: Listing) -> None:

@@ -98,6 +98,12 @@ Sort = Annotated[
         "--sort", metavar="TITLE", help="Sort by the column with this title; -TITLE sorts in descending order."
     ),
 ]
+Filter = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--filter", metavar="TERMS", help="Show only the rows that match, as in 'size>1MB !test'. Repeatable."
+    ),
+]
 ShowSchema = Annotated[bool, typer.Option("--schema", help="Print the JSON schema of the output and exit.")]
 Watch = Annotated[
     str | None,

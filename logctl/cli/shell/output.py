@@ -15,10 +15,10 @@ from contextlib import suppress
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.listings.columns import Column
+from logctl.admin.listings.columns import Column, titled
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
-from logctl.common.errors import LogctlError, PartialFailure, UsageError
+from logctl.common.errors import LogctlError, PartialFailure
 from logctl.common.system import console
 
 
@@ -33,12 +33,13 @@ class Format(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum a
 
 class Layout(NamedTuple):
     """How the operator wants a listing laid out. `columns`: titles in the order wanted, all when empty; `sort`: a
-    title, with '-' before it for the largest first."""
+    title, with '-' before it for the largest first; `terms`: the filter."""
 
     form: Format = Format.TABLE
     headers: bool = True
     columns: tuple[str, ...] = ()
     sort: str = ""
+    terms: str = ""
 
 
 class _Stdout:
@@ -60,7 +61,7 @@ def lay_out(view: View, layout: Layout) -> None:
     """Write the listing to stdout in the given layout, a large one in pieces: items that hold rows one by one, as they
     become known. Raises UsageError for a column that there is not."""
     if layout.form is Format.JSON:
-        view = sorted_by(view, layout)
+        view = selected(view, layout)
         for piece in _json_pieces(view.document()):
             write_data(piece)
         return
@@ -88,7 +89,7 @@ def lay_out(view: View, layout: Layout) -> None:
 
 def _write_blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None]) -> None:
     shown = 0
-    view = sorted_by(view, layout)
+    view = selected(view, layout)
     for block in _blocks(view, nested, layout, left_out):
         write(f"\n{block}" if shown else block)
         shown += 1
@@ -101,7 +102,9 @@ def _write_blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str
 def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None) -> str:
     """Format the listing as text; titles of columns that the terminal has no room for are put into `left_out`. Raises
     UsageError for a column that there is not."""
-    view = sorted_by(view, layout)
+    if layout.form is Format.CSV:
+        return _csv_of(view, layout)
+    view = selected(view, layout)
     if layout.form is Format.JSON:
         return as_json(view.document())
     if layout.form is Format.YAML:
@@ -112,8 +115,6 @@ def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None
         return f"{neutral(view.plain)}\n"
     if view.lines is not None and layout.form is Format.TABLE and not layout.columns:
         return "".join(f"{neutral_text(line)}\n" for line in view.lines)
-    if layout.form is Format.CSV:
-        return _csv_of(view, _chosen(view, layout), layout.headers)
     if view.nested is None:
         return _table_of(_chosen(view, layout), view.items, layout, left_out)
     return "\n".join(_blocks(view, view.nested, layout, left_out))
@@ -127,48 +128,28 @@ def _chosen(view: View, layout: Layout) -> list[Column]:
         there_are += [*(view.nested.columns if csv else ()), *view.nested.last_columns]
         there_are += view.nested.last_item_columns if csv else ()
     if layout.columns:
-        return [_titled(there_are, title) for title in layout.columns]
+        return [titled(there_are, title) for title in layout.columns]
     return [column for column in there_are if csv or layout.form is Format.WIDE or not column.wide]
 
 
-def _titled(columns: Sequence[Column], title: str) -> Column:
-    wanted = title.strip().upper().replace("_", "-")
-    for column in columns:
-        if column.title == wanted:
-            return column
-    known = ", ".join(column.title.lower() for column in columns)
-    raise UsageError(f"this command's output has no column {title!r}", f"available columns: {known}")
-
-
-def sorted_by(view: View, layout: Layout) -> View:
-    """Sort the view by the layout's column. In a nested listing, that column sorts either the items or the rows of each
-    item."""
-    if not layout.sort:
+def selected(view: View, layout: Layout) -> View:
+    """Return the view with the layout's filter and sort applied."""
+    if not (layout.sort or layout.terms):
         return view
-    of_items = () if view.nested is None else view.nested.item_columns
-    last_columns = () if view.nested is None else view.nested.last_columns
-    column = _titled([*view.columns, *of_items, *last_columns], layout.sort.removeprefix("-"))
-    descending = layout.sort.startswith("-")
-    if view.nested is None or column in of_items:
-        return view._replace(items=_in_order(view.items, column, descending))
-    field = view.nested.field
-    ordered = [{**item, field: _in_order(item[field], column, descending)} for item in view.items]
-    return view._replace(items=ordered)
+    from logctl.admin.listings.selection import with_rows
+
+    view = with_rows(view, _selected_rows(view, layout))
+    return view._replace(plain=None, lines=None, empty="no row matches the filter") if layout.terms else view
 
 
-def _in_order(items: Iterable[Mapping[str, Any]], column: Column, descending: bool) -> list[Mapping[str, Any]]:
-    """Sort the items by the column: numbers, then texts. Unknown values come last in both directions."""
-    known: list[tuple[tuple[bool, Any], Mapping[str, Any]]] = []
-    unknown = []
-    for item in items:
-        value = (column.value or column.cell)(item)
-        if value in (None, "", "-"):
-            unknown.append(item)
-        else:
-            number = isinstance(value, int | float)
-            known.append(((not number, value if number else str(value)), item))
-    known.sort(key=lambda pair: pair[0], reverse=descending)
-    return [item for _, item in known] + unknown
+def _selected_rows(view: View, layout: Layout) -> Iterable[Mapping[str, Any]]:
+    from logctl.admin.listings.selection import select_rows
+    from logctl.admin.listings.wording import counted
+
+    rows, undecided = select_rows(view, layout.terms, layout.sort, names_only=layout.form is Format.NAME)
+    if undecided:
+        note(f"the filter left out {counted(undecided, 'row')} with an unknown value")
+    return rows
 
 
 def shows_details(layout: Layout) -> bool:
@@ -183,7 +164,7 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
     details = nested.details if nested.always_details or shows_details(layout) else None
     earlier_rows = 0
     for item in view.items:
-        is_plain = layout.form is Format.TABLE and not layout.columns and not layout.sort
+        is_plain = layout.form is Format.TABLE and not (layout.columns or layout.sort or layout.terms)
         if nested.brief and is_plain and layout.headers and sys.stdout.isatty() and (brief := nested.brief(item)):
             yield brief
             continue
@@ -198,23 +179,13 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
             yield _table_of(shown, second_rows, layout, left_out, earlier_rows)
 
 
-def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
-    nested = view.nested
-    if nested is None:
-        return as_csv(columns, view.items, headers)
-    of_items = [column in nested.item_columns for column in columns]
+def _csv_of(view: View, layout: Layout) -> str:
+    from logctl.admin.listings.selection import joined_columns
 
-    def rows() -> Iterator[Mapping[str, Any]]:
-        for item in view.items:
-            for row in item[nested.field] or [None]:
-                yield {"item": item, "row": row}
-
-    def placed(column: Column, of_item: bool) -> Column:
-        where, read = "item" if of_item else "row", column.value or column.cell
-        return column._replace(value=lambda both: None if both[where] is None else read(both[where]))
-
-    name = Column(nested.title, lambda both: both["item"]["name"])
-    return as_csv([name, *map(placed, columns, of_items)], rows(), headers)
+    columns = _chosen(view, layout)
+    if view.nested is not None:
+        columns = joined_columns(view.nested, columns)
+    return as_csv(columns, _selected_rows(view, layout), layout.headers)
 
 
 def finish(errors: Mapping[str, LogctlError]) -> None:

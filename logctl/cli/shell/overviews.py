@@ -20,7 +20,7 @@ def view_to_show(view: View, layout: Layout) -> View:
 
 
 def _has_columns(view: View, layout: Layout) -> bool:
-    """Return whether the view has the columns that --columns and --sort name."""
+    """Return whether the view has the columns that --columns, --sort and --filter name."""
     try:
         laid_out(view._replace(items=()), layout._replace(headers=False))
     except UsageError:

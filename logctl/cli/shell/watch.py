@@ -72,7 +72,7 @@ def _beginning(text: str, room: int) -> str:
 
 def _print(view: View, layout: Layout) -> None:
     if layout.form is Format.JSON:
-        output.write_data(output.as_json_line(output.sorted_by(view, layout).document()))
+        output.write_data(output.as_json_line(output.selected(view, layout).document()))
     elif layout.form is Format.CSV:
         output.write_data(output.laid_out(view, layout))
     else:

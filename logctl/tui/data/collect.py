@@ -13,7 +13,8 @@ the same is read less often (`IdleBackoff`). Sources that no screen watches send
 Sources with the same `beat_s` shorten their pauses so that their reads begin together, and can share data.
 
 A source that is `of_window` reads about the items in the window only, and reads again soon after others have come into
-it.
+it. While a table is sorted or filtered by its figures, the source reads about all items, and pauses the longer the more
+bytes that takes.
 """
 
 from __future__ import annotations
@@ -35,9 +36,11 @@ if TYPE_CHECKING:
 Item = Mapping[str, Any]
 
 _FAILURE_PAUSE_MAX_S: Final = 10.0
-_CPU_PAUSE_MAX_S: Final = 30.0
+_COST_PAUSE_MAX_S: Final = 30.0
 _WINDOW_PAUSE_S: Final = 0.2
 """The least time between two reads about the window, while the operator scrolls."""
+_ALL_ROWS_BYTES_PER_S: Final = 50_000
+_ALL_ROWS_TIMEOUT_FACTOR: Final = 4
 _SESSION_PATIENCE_S: Final = 2.0
 _END_TIMEOUT_S: Final = 1.0
 _NOTHING: Final[Mapping[str, Any]] = MappingProxyType({})
@@ -60,7 +63,7 @@ class ReadItems:
 
 
 Read = Callable[["Session", Sequence[str]], ReadItems]
-"""(session, names of the items in the window) -> what was found."""
+"""(session, names of the items in the window, or of all items) -> what was found."""
 
 
 class PolledSource(NamedTuple):
@@ -106,24 +109,21 @@ class Collector:
         self.frozen = False
         """Read only when `read_now` is called."""
         self._visible: Sequence[str] = ()
+        self._all_rows: Mapping[str, Sequence[str]] = {}
         self.sessions = SessionPool(connect)
         self._deliver = deliver
         self._began_s = time.monotonic()
         self._workers: dict[str, _Worker] = {}
         self._is_closed = False
 
-    @property
-    def visible(self) -> Sequence[str]:
-        """Names of the items in the window."""
-        return self._visible
-
-    @visible.setter
-    def visible(self, names: Sequence[str]) -> None:
-        before, self._visible = self._visible, names
-        if set(names) == set(before):
-            return
-        for worker in self._workers.values():
-            if worker.source.of_window and not self.frozen:
+    def choose_rows(self, visible: Sequence[str], all_rows: Mapping[str, Sequence[str]]) -> None:
+        """Set the items that sources read about: those in the window, unless `all_rows` has the source."""
+        has_scrolled, before = set(visible) != set(self._visible), self._all_rows
+        self._visible, self._all_rows = visible, all_rows
+        for name, worker in self._workers.items():
+            reads_all = bool(all_rows.get(name))
+            is_due = reads_all != bool(before.get(name)) or (has_scrolled and not reads_all)
+            if is_due and worker.source.of_window and not self.frozen:
                 worker.due.set()
 
     def watch(self, sources: Sequence[PolledSource]) -> None:
@@ -179,6 +179,11 @@ class Collector:
 
     # For the workers.
 
+    def rows_of(self, source: PolledSource) -> tuple[Sequence[str], bool]:
+        """Return the names that the source reads about, and whether these are all rows."""
+        all_rows = self._all_rows.get(source.name) if source.of_window else None
+        return all_rows or self._visible, bool(all_rows)
+
     def deliver(self, worker: _Worker, reading: Reading) -> None:
         """Pass a reading on while its source is watched."""
         if self._workers.get(worker.source.name) is worker:
@@ -218,7 +223,7 @@ class _Worker:
             try:
                 with self._collector.sessions.borrow(0.0 if is_awaited else _SESSION_PATIENCE_S) as session:
                     began_s = time.monotonic()
-                    self._read(session)
+                    self._read(session, is_awaited)
                 self.failures = 0
             except Exception as error:  # the screen shows it, and the other sources go on
                 self._failed(error)
@@ -232,17 +237,23 @@ class _Worker:
         """Wait for the end of the thread after `stop`."""
         self._thread.join(timeout_s)
 
-    def _read(self, session: Session) -> None:
+    def _read(self, session: Session, is_awaited: bool) -> None:
         self._session = session
         if self._stopped:
             return
         client = session.cluster.client
         requests_before, bytes_before = client.requests_sent, client.traffic_bytes
         cpu_before_s = time.thread_time()
-        value = self.source.read(session._replace(watched=True), self._collector.visible)
+        names, is_all = self._collector.rows_of(self.source)
+        if is_all:
+            session = session.until(session.deadline.at_least(_ALL_ROWS_TIMEOUT_FACTOR * session.timeout_s))
+        value = self.source.read(session._replace(watched=True), names)
         _ = value.by_name  # made here and not in the thread of the screen
         state = self.source.state(value) if self.source.state and not value.errors else None
-        pause_s = self._backoff.pause_s(state, client.traffic_bytes - bytes_before, time.monotonic())
+        read_bytes = client.traffic_bytes - bytes_before
+        pause_s = self._backoff.pause_s(state, read_bytes, time.monotonic())
+        if is_all and not is_awaited:  # a rate needs the second read soon
+            pause_s = max(pause_s, min(_COST_PAUSE_MAX_S, read_bytes / _ALL_ROWS_BYTES_PER_S))
         pause_s = max(pause_s, self._pause_for_cost_s(value, time.thread_time() - cpu_before_s))
         requests = client.requests_sent - requests_before
         self._newest = Reading(self.source.name, value, time.time(), requests=requests, idle_pause_s=pause_s)
@@ -252,7 +263,7 @@ class _Worker:
         if self._newest.value is None:
             return 0.0
         of_partial_s = self.source.partial_interval_s if value.facts.get("partial") else 0.0
-        pause_s = max(of_partial_s, min(_CPU_PAUSE_MAX_S, self.source.cpu_factor * cpu_s))
+        pause_s = max(of_partial_s, min(_COST_PAUSE_MAX_S, self.source.cpu_factor * cpu_s))
         return pause_s if pause_s > self.source.interval_s else 0.0
 
     def _failed(self, error: Exception) -> None:

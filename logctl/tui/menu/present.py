@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.short_names import NameRoom, numbered, short_names
-from logctl.admin.listings.units import count_text, rate_count_text, size_text
+from logctl.admin.listings.units import NOT_READ, count_text, rate_count_text, size_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.topics.figures import retention_text
 from logctl.tui.data.collect import Item, PolledSource
@@ -19,7 +19,6 @@ from logctl.tui.screens.readers import ReadersView
 from logctl.tui.screens.topic_acls import TopicAclsView
 from logctl.tui.screens.topic_page import faults_text, records_text, summary_source, topic_faults
 from logctl.tui.screens.users import USERS
-from logctl.tui.widgets.columns import NOT_READ
 from logctl.tui.widgets.verdicts import lag_state
 
 _READERS_SHOWN: Final = 6

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from logctl.admin.listings.units import UNKNOWN
+from logctl.admin.listings.units import REFUSED, UNKNOWN
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.store import ReadingStore
-from logctl.tui.widgets.columns import GAP, MUTED, REFUSED, TableColumn
+from logctl.tui.widgets.columns import GAP, MUTED, TableColumn
 from logctl.tui.widgets.figure_columns import bar_column
 from logctl.tui.widgets.styled import Line, Span, width_of, wrapped
 

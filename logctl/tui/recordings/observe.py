@@ -13,7 +13,7 @@ from logctl.admin.listings.wording import counted
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, PolledSource, Reading
-from logctl.tui.data.sources import HEALTH
+from logctl.tui.data.sources import HEALTH, TOPICS
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.recordings.recorder import ReadingRecorder
 from logctl.tui.view import view_class
@@ -54,7 +54,9 @@ class ClusterObserver:
         """Have figures read of the items that are known by now. Called now and then by the thread that made this."""
         readings = [self._newest.get(source) for source in _WITH_FIGURES]
         each = [one.value.items[:_FIGURES_OF] for one in readings if one is not None and one.value is not None]
-        self._collector.visible = [item["name"] for items in each for item in items]
+        topics = self._newest.get(TOPICS.name)
+        names = list(topics.value.by_name)[:_FIGURES_OF] if topics and topics.value else []
+        self._collector.choose_rows([item["name"] for items in each for item in items], {"topic figures": names})
 
     def close(self) -> None:
         """Stop reading and end the file."""

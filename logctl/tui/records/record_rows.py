@@ -8,10 +8,10 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import UNKNOWN, count_text, iso_time, size_text
+from logctl.admin.listings.units import NOT_READ, UNKNOWN, count_text, iso_time, size_text
 from logctl.admin.records.browse import CUT_BYTES
 from logctl.admin.records.record_fields import HEADER, KEY, RecordField
-from logctl.tui.widgets.columns import MUTED, NOT_READ, TableColumn
+from logctl.tui.widgets.columns import MUTED, TableColumn
 
 if TYPE_CHECKING:
     from logctl.admin.records.browse import BrowsedRecord, Record

@@ -137,7 +137,7 @@ def _skew_column(title: str, skew: Callable[[Item], float | None], spare: int) -
         share = skew(item)
         return None if share is None else f"{round(share * 100):+}%"
 
-    return Column(title, text, number=True, value=skew, spare=spare)
+    return Column(title, text, number=True, value=skew, spare=spare, unit="share")
 
 
 def broker_state_column() -> TableColumn:

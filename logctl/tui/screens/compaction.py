@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.compaction.listing import topic_state
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
-from logctl.admin.listings.units import duration_text, size_text, time_text
+from logctl.admin.listings.units import NOT_READ, duration_text, size_text, time_text
 from logctl.admin.topics.listing import LISTED, SIZED, sized
 from logctl.admin.topics.service_topics import is_service_state
 from logctl.tui.control.actions import changes, opens
@@ -15,7 +15,7 @@ from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
 from logctl.tui.screens.topics import to_compact
 from logctl.tui.view import Detail, ResourceView, field_lines
-from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, NOT_READ, TableColumn, figure, listed
+from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, TableColumn, figure, listed
 from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
@@ -206,7 +206,9 @@ class Compaction(ResourceView):
         return f"logctl config get --topics-matching '*' {_POLICY} {' '.join(_NUMBERS)}"
 
 
-_UNCOMPACTED: Final = Column("UNCOMPACTED", _uncompacted, number=True, value=lambda status: status.get("uncompacted"))
+_UNCOMPACTED: Final = Column(
+    "UNCOMPACTED", _uncompacted, number=True, value=lambda status: status.get("uncompacted"), unit="share"
+)
 _SETTINGS: Final = (
     plain("POLICY", _POLICY, spare=USEFUL),
     plain("DIRTY-RATIO", "min.cleanable.dirty.ratio", number=True, spare=USEFUL),

@@ -77,13 +77,15 @@ class JobsView(ResourceView):
             plain("WHAT", "subject", prose=True),
             plain("CLUSTER", "cluster", spare=DETAIL),
             duration("LEFT", "left_ms", spare=USEFUL),
-            Column("TOOK", self._took, number=True, spare=DETAIL),
+            Column("TOOK", self._took, number=True, value=self._took_ms, unit="ms", spare=DETAIL),
             plain("STATUS", "progress", prose=True, spare=DETAIL),
             moment("BEGAN", "began_ms", wide=True),
             plain("COMMAND", "command", wide=True),
         )
         listed = all_listed(columns, {"STATE": _role})
-        done = TableColumn("DONE", _bar, lambda item: item["share"], style=_role, spans=bar_spans, least=_BAR_CELLS + 5)
+        done = TableColumn(
+            "DONE", _bar, lambda item: item["share"], style=_role, spans=bar_spans, least=_BAR_CELLS + 5, unit="share"
+        )
         return [*listed[:2], listed[2]._replace(least=_SUBJECT_CELLS), done, *listed[3:]]
 
     def pages(self) -> Sequence[Page]:
@@ -103,9 +105,11 @@ class JobsView(ResourceView):
         ]
         return Detail(item["subject"], labelled([(label, value) for label, value in fields if value], width))
 
+    def _took_ms(self, item: Item) -> int:
+        return int((item["ended_ms"] or self.store.now_s() * 1000) - item["began_ms"])
+
     def _took(self, item: Item) -> str | None:
-        ended_ms = item["ended_ms"] or self.store.now_s() * 1000
-        took_ms = int(ended_ms - item["began_ms"])
+        took_ms = self._took_ms(item)
         return duration_text(took_ms // 1000 * 1000 or took_ms)
 
     def notice(self) -> str:

@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.journal.listing import description_of
 from logctl.admin.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.listings.columns import Column, count, frequency, plain, size
-from logctl.admin.listings.units import count_text, size_text
+from logctl.admin.listings.units import NOT_READ, count_text, size_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import SIZED
 from logctl.admin.topics.service_topics import is_service_state
+from logctl.admin.topics.usage_listing import retained_ms
 from logctl.common.errors import AccessDenied
 from logctl.tui.charts.sparklines import lag_trend_column, writes_trend_column
 from logctl.tui.control.actions import ONE, Action, opens_row
@@ -40,16 +41,7 @@ from logctl.tui.screens.brokers import broker_remedies, broker_state_column, loa
 from logctl.tui.screens.causes import cause_columns, incident_rows, remedy_actions, title_cells
 from logctl.tui.screens.groups import STUCK_RECORD
 from logctl.tui.view import ResourceView
-from logctl.tui.widgets.columns import (
-    ALERT,
-    ESSENTIAL,
-    MUTED,
-    NOT_READ,
-    WARNING,
-    TableColumn,
-    figure,
-    listed,
-)
+from logctl.tui.widgets.columns import ALERT, ESSENTIAL, MUTED, WARNING, TableColumn, figure, listed
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.rate_columns import broker_rate_columns, topic_rate_columns
 from logctl.tui.widgets.styled import Line
@@ -93,6 +85,8 @@ def _read_topic_figures(session: Session, visible: Sequence[str]) -> ReadItems:
             {
                 "name": figures.name,
                 "retention": retention_text(figures._asdict()),
+                "cleanup_policy": figures.cleanup_policy,
+                "retention_ms": figures.retention_ms,
                 "size_bytes": _SIZE.value(sizes[figures.name]) if figures.name in sizes else None,
             }
             for figures in FigureMeter().look(session.cluster, topics, session.deadline)
@@ -284,7 +278,12 @@ class Overview(ResourceView):
             listed(frequency("WRITES", "records_per_s", spare=1)),
             writes_trend_column(self.store, spare=2),
             figure(size("SIZE", "size_bytes", spare=3), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
-            figure(plain("KEEPS", "retention", spare=4), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
+            figure(
+                plain("KEEPS", "retention", spare=4)._replace(key=retained_ms),
+                self.store,
+                _TOPIC_FIGURES.name,
+                missing=NOT_READ,
+            ),
         ]
 
     def _groups(self) -> Sequence[Item]:
@@ -332,7 +331,7 @@ def _furthest_behind(groups: ReadItems) -> Sequence[Item]:
 
 def _change_columns(width: int) -> Sequence[TableColumn]:
     return [
-        listed(Column("WHEN", change_time), lambda change: MUTED),
+        listed(Column("WHEN", change_time, key=lambda change: change["at"]), lambda change: MUTED),
         listed(plain("STATE", "state"), change_style),
         listed(Column("CHANGE", description_of, prose=True, field="description")),
         listed(plain("BY", "by", spare=1), lambda change: MUTED),

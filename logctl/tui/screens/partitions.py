@@ -8,7 +8,7 @@ from operator import is_not, itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import count, size
-from logctl.admin.listings.units import UNKNOWN, size_text
+from logctl.admin.listings.units import NOT_READ, UNKNOWN, size_text
 from logctl.admin.topics.partition_listing import LISTED, MOVING, items_of
 from logctl.common.errors import UsageError
 from logctl.tui.charts.drawing import ChartSet
@@ -18,18 +18,7 @@ from logctl.tui.data.sources import of_metadata, reasons
 from logctl.tui.panes.topic import traffic_charts, traffic_sources
 from logctl.tui.screens.topic_page import TopicPage, summary_source
 from logctl.tui.view import Detail, field_lines
-from logctl.tui.widgets.columns import (
-    ALERT,
-    ESSENTIAL,
-    GOOD,
-    MUTED,
-    NOT_READ,
-    WARNING,
-    TableColumn,
-    all_listed,
-    figure,
-    listed,
-)
+from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, WARNING, TableColumn, all_listed, figure, listed
 from logctl.tui.widgets.styled import Line, Span, wrapped
 
 if TYPE_CHECKING:
@@ -288,9 +277,9 @@ class Partitions(TopicPage):
             )
         ]
         faults = faults._replace(text=lambda item: " + ".join(_worst_first(item)) or UNKNOWN, spare=ESSENTIAL, least=18)
-        name = name._replace(value=itemgetter("topic", "partition"))
+        name = name._replace(rank=itemgetter("topic", "partition"))
         if len(self.topic) > name.least:  # the title has the topic
-            name = name._replace(text=lambda item: str(item["partition"]), number=True)
+            name = name._replace(text=lambda item: str(item["partition"]), value=itemgetter("partition"), number=True)
         return [name, leader, _by_list(replicas), _by_list(isr), moving, _by_list(faults), *figures, *others]
 
     def faulty(self, item: Item) -> bool:

@@ -81,7 +81,9 @@ class Reassignments(ResourceView):
     def columns(self) -> Sequence[TableColumn]:
         listed = all_listed(MOVE_COLUMNS, {"RATE": _rate_style, "STUCK": _rate_style})
         columns = [column._replace(text=_rate) if column.title == "RATE" else column for column in listed]
-        done = TableColumn("DONE", _bar, _share, spare=DETAIL, style=_bar_style, spans=bar_spans, least=_BAR_CELLS)
+        done = TableColumn(
+            "DONE", _bar, _share, spare=DETAIL, style=_bar_style, spans=bar_spans, least=_BAR_CELLS, unit="share"
+        )
         return [*columns[:3], done, *columns[3:]]
 
     def summary(self) -> Sequence[Line]:

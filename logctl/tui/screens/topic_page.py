@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.listings.units import count_text, rate_count_text, size_text
+from logctl.admin.listings.units import NOT_READ, count_text, rate_count_text, size_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import owner_text, topic_owner
 from logctl.admin.topics.usage_listing import last_write_text
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, kept
 from logctl.tui.view import Page, ResourceView
-from logctl.tui.widgets.columns import ALERT, MUTED, NOT_READ, STRONG, WARNING
+from logctl.tui.widgets.columns import ALERT, MUTED, STRONG, WARNING
 from logctl.tui.widgets.styled import Line, Span
 
 if TYPE_CHECKING:

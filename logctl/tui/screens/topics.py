@@ -8,11 +8,11 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import Column, frequency, plain
-from logctl.admin.listings.units import UNKNOWN
+from logctl.admin.listings.units import NOT_READ, UNKNOWN, rate_count_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.topics.listing import LISTED, REMOTE_SIZES, SIZED
 from logctl.admin.topics.service_topics import is_service_state
-from logctl.admin.topics.usage_listing import last_write_text
+from logctl.admin.topics.usage_listing import last_write_text, retained_ms
 from logctl.common.errors import AccessDenied
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
@@ -33,7 +33,7 @@ from logctl.tui.screens.topic_page import (
     topic_faults,
 )
 from logctl.tui.view import Detail, PaneTable, ResourceView
-from logctl.tui.widgets.columns import ESSENTIAL, MUTED, NOT_READ, TableColumn, figure, listed
+from logctl.tui.widgets.columns import ESSENTIAL, MUTED, TableColumn, figure, listed
 from logctl.tui.widgets.rate_columns import topic_rate_columns
 from logctl.tui.widgets.styled import Line, Span, cut
 
@@ -44,8 +44,7 @@ if TYPE_CHECKING:
 _FIGURES: Final = "topic figures"
 _READERS: Final = "topic readers"
 _READERS_EVERY_S: Final = 15.0
-_FEW_PARTITIONS: Final = 500
-"""Up to this number the figures of all topics are read, so that the list can be sorted by them."""
+_TOPICS_PER_PAGE: Final = 500
 
 
 def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
@@ -83,10 +82,16 @@ def _retention(figures: Item) -> str | None:
     return retention_text(figures)
 
 
+def _rate_text(figures: Item) -> str:
+    """Format the rate, which takes a second read."""
+    is_coming = figures["records_per_s"] is None and figures["records"] is not None
+    return NOT_READ if is_coming else rate_count_text(figures["records_per_s"])
+
+
 _RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=5)
-_RATE: Final = frequency("RATE", "records_per_s", spare=3)
+_RATE: Final = frequency("RATE", "records_per_s", spare=3)._replace(cell=_rate_text)
 _LAST_WRITE: Final = Column("LAST-WRITE", last_write_text)
-_RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=5)
+_RETENTION: Final = Column("RETENTION", _retention, value=retained_ms, spare=5, unit="ms")
 
 
 def _to_alter(first_argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
@@ -143,15 +148,12 @@ class Topics(ResourceView):
     def _read_figures(self, session: Session, visible: Sequence[str]) -> ReadItems:
         """In a worker thread, which takes from the store only the rows of a finished reading."""
         topics = self.store.value(TOPICS.name).by_name
-        is_small = (
-            len(topics) <= _FEW_PARTITIONS and sum(row["partitions"] for row in topics.values()) <= _FEW_PARTITIONS
-        )
-        wanted = list(topics) if is_small else [name for name in visible if name in topics]
-        if not wanted:
-            return ReadItems(())
-        return ReadItems(
-            [found._asdict() for found in figure_meter(session).look(session.cluster, wanted, session.deadline)]
-        )
+        wanted = [name for name in visible if name in topics]
+        items: list[Item] = []
+        for start in range(0, len(wanted), _TOPICS_PER_PAGE):
+            page = wanted[start : start + _TOPICS_PER_PAGE]
+            items += (found._asdict() for found in figure_meter(session).look(session.cluster, page, session.deadline))
+        return ReadItems(items)
 
     def columns(self) -> Sequence[TableColumn]:
         name, partitions, replication, *others = map(listed, LISTED.columns)
@@ -166,8 +168,23 @@ class Topics(ResourceView):
             *(figure(column, self.store, _FIGURES, missing=NOT_READ) for column in (_RECORDS, _RATE)),
             *topic_rate_columns(self.store, (2, 4)),
             figure(_RETENTION, self.store, _FIGURES, missing=NOT_READ)._replace(least=10),
-            TableColumn("READERS", self._readers_text, self._reader_count, number=True, spare=6),
-            faults._replace(text=self._faults_text, value=self._faults_value, field="", spare=ESSENTIAL, least=18),
+            TableColumn(
+                "READERS",
+                self._readers_text,
+                self._reader_count,
+                number=True,
+                spare=6,
+                is_minimum=lambda item: self.store.fact(_READERS, "failures"),
+                source=_READERS,
+            ),
+            faults._replace(
+                text=self._faults_text,
+                value=self._faults_value,
+                field="",
+                spare=ESSENTIAL,
+                least=18,
+                source=HEALTH.name,
+            ),
             *(column._replace(spare=9) for column in others),
         ]
 

@@ -7,13 +7,14 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.listings.units import NOT_READ
 from logctl.admin.transactions.listing import DESCRIBED, LISTED, producer_item, since_ms
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
 from logctl.tui.view import ResourceView
-from logctl.tui.widgets.columns import ALERT, MUTED, NOT_READ, WARNING, TableColumn, listed
+from logctl.tui.widgets.columns import ALERT, MUTED, WARNING, TableColumn, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -103,6 +104,7 @@ def _detail(column: Column) -> TableColumn:
     return plain._replace(
         text=lambda item: plain.text(item) if "open_ms" in item else NOT_READ,
         value=lambda item: plain.value(item) if "open_ms" in item else None,
+        source=TRANSACTIONS.name,
     )
 
 

@@ -1,1 +1,1 @@
-"""Parts of the screen: the table with its columns and filter, bars, and the prompt."""
+"""Parts of the screen: the table with its columns, bars, and the prompt."""

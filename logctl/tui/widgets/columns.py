@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
 
+from logctl.admin.listings.columns import Column, Unit
+from logctl.admin.listings.order import sort_key
 from logctl.admin.listings.short_names import NAME_SHARE, NAME_TITLES, NameRoom, numbered, short_names
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import UNKNOWN
+from logctl.admin.listings.units import NOT_READ, REFUSED, UNKNOWN
 from logctl.tui.data.collect import Item
 
 if TYPE_CHECKING:
-    from logctl.admin.listings.columns import Column
     from logctl.tui.data.store import ReadingStore
 
 GAP: Final = 2
@@ -36,11 +37,6 @@ _WORD_CELLS_MAX: Final = 21
 """Longer words in a sentence count as names; 'min.insync.replicas:' is a word."""
 _IDENTIFIERS: Final = frozenset({"ID", "NODE", "BROKER", "LEADER", "COORDINATOR", "PARTITION", "PORT", "PRODUCER-ID"})
 """Titles of numbers that are names, and so have no separators."""
-
-NOT_READ: Final = "…"
-"""Stands for a figure that was not read yet."""
-REFUSED: Final = "?"
-"""Stands for a figure that could not be read; the error is in the status line."""
 
 
 class TableColumn(NamedTuple):
@@ -65,6 +61,15 @@ class TableColumn(NamedTuple):
     """The text for a first column that has only this many cells."""
     rank: Callable[[Item], object] | None = None
     """The sort key, if that is not the value."""
+    unit: Unit = ""
+    is_minimum: Callable[[Item], object] | None = None
+    source: str = ""
+    """The source of figures that arrive after the rows. It reads all rows while the column sorts or filters."""
+
+    def for_filter(self, *, is_hidden: bool = False) -> Column:
+        """Return the column for a `RowFilter`. Hidden columns and figures are searched only by their title."""
+        column = Column(self.title, self.text, self.number, is_hidden or bool(self.source), self.value)
+        return column._replace(field=self.field, unit=self.unit, is_minimum=self.is_minimum)
 
     @property
     def has_names(self) -> bool:
@@ -78,12 +83,15 @@ def listed(column: Column, style: Callable[[Item], str] = lambda item: "") -> Ta
     return TableColumn(
         column.title,
         lambda item: shown(cell(item)),
-        column.value or cell,
+        column.typed_value,
         column.number,
         column.spare,
         column.wide,
         style,
         column.field,
+        rank=None if (key := sort_key(column)) is column.typed_value else key,
+        unit=column.unit,
+        is_minimum=column.is_minimum,
     )
 
 
@@ -123,7 +131,11 @@ def figure(
         found = store.item(source, item["name"])
         return MUTED if found is None or store.reading(source).error is not None else style(found)
 
-    return plain._replace(text=text, value=value, style=styled)
+    def is_minimum(item: Item) -> object:
+        found = store.item(source, item["name"])
+        return found and plain.is_minimum and plain.is_minimum(found)
+
+    return plain._replace(text=text, value=value, style=styled, is_minimum=is_minimum, source=source)
 
 
 def _shown(value: object) -> str:
@@ -132,19 +144,6 @@ def _shown(value: object) -> str:
 
 def _grouped(value: object) -> str:
     return f"{value:,}" if type(value) is int else _shown(value)
-
-
-def in_order(items: Sequence[Item], value: Callable[[Item], Any], descending: bool) -> list[Item]:
-    """Sorted by value, the unknown last in either direction."""
-    values = [value(item) for item in items]
-    known = [place for place, one in enumerate(values) if one is not None]
-    try:
-        known.sort(key=values.__getitem__, reverse=descending)
-    except TypeError:  # texts among numbers
-        known.sort(key=lambda place: str(values[place]), reverse=descending)
-    if len(known) < len(items):
-        known += [place for place, one in enumerate(values) if one is None]
-    return [items[place] for place in known]
 
 
 def fitted(

@@ -25,4 +25,4 @@ def bar_column(
         filled = share(item)
         return label(item) if filled is None else f"{bar_text(filled, cells)} {label(item):>{label_cells}}".rstrip()
 
-    return TableColumn(title, text, share, style=style, least=cells + 12, spans=bar_spans, **options)
+    return TableColumn(title, text, share, style=style, least=cells + 12, spans=bar_spans, unit="share", **options)

@@ -99,7 +99,7 @@ class _Table(ItemTable):
         self.show_when_empty([[(self.panel.notice(), MUTED)]])
         count = count_incidents if self.id == "table" else len
         hidden = count(self.shown) - count(self.window)
-        title = self.panel.title()
+        title = [*self.panel.title(), *([(f"  {self.coverage.remark}", MUTED)] if self.coverage.remark else ())]
         set_title(
             self,
             title if width_of(title) <= self.size.width - 4 else title[:1],

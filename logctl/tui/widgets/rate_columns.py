@@ -45,6 +45,7 @@ def _columns(
             lambda item: rate_text(rate(direction, item)),
             lambda item: rate(direction, item),
             number=True,
+            unit="bytes",
             spare=spare,
             style=lambda item: MUTED if store.is_stale(HEALTH) else "",
             is_known=lambda: store.fact(HEALTH.name, f"bytes_{direction}_per_s") is not None,

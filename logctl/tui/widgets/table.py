@@ -28,6 +28,8 @@ from textual.message import Message
 from textual.scroll_view import ScrollView
 from textual.strip import Strip
 
+from logctl.admin.listings.filters import RowFilter
+from logctl.admin.listings.order import in_order
 from logctl.admin.listings.text import neutral
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import (
@@ -41,10 +43,9 @@ from logctl.tui.widgets.columns import (
     TableColumn,
     aligned,
     fitted,
-    in_order,
     short_cells,
 )
-from logctl.tui.widgets.filters import Keep, keep
+from logctl.tui.widgets.coverage import Coverage, coverage_of
 from logctl.tui.widgets.lines_view import RoleStyles
 from logctl.tui.widgets.name_tree import TreeRow, tree_rows
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, wrapped
@@ -84,6 +85,9 @@ class ItemTable(ScrollView, can_focus=True):
     class Opened(Moved):
         """An item was clicked on twice."""
 
+    class Rearranged(Message):
+        """The operator has scrolled, or has clicked on a title."""
+
     def __init__(self, columns: Sequence[TableColumn] = (), *, has_titles: bool = True, **options: Any) -> None:
         super().__init__(**options)
         self._title_lines = int(has_titles)
@@ -113,7 +117,10 @@ class ItemTable(ScrollView, can_focus=True):
         self._marks: set[str] = set()
         self._sorted_by: str | None = None
         self._descending = False
-        self._keep: Keep | None = None
+        self._filter: RowFilter | None = None
+        self.hidden_columns: Sequence[TableColumn] = ()
+        """Further columns that a filter may name."""
+        self.coverage = Coverage()
         self._widths: list[int] = []
         self._visible: tuple[TableColumn, ...] = ()
         self._painted: dict[int, PaintedLine] = {}
@@ -236,7 +243,9 @@ class ItemTable(ScrollView, can_focus=True):
     def filter(self, text: str) -> None:
         """Keep only the items that the text describes (`filters`). Raises UsageError, and keeps the old filter, for one
         that cannot be read."""
-        self._keep = keep(text, self._columns)
+        columns = [column.for_filter() for column in self._columns]
+        columns += [column.for_filter(is_hidden=True) for column in self.hidden_columns]
+        self._filter = RowFilter(text, columns, is_lenient=True) if text.strip() else None
         self._arrange(is_new_order=True)
 
     @property
@@ -270,12 +279,15 @@ class ItemTable(ScrollView, can_focus=True):
         if (opened := self._open_folders) is None:
             self._tree = {}
             return items
-        rows = tree_rows(items, self._columns[0].text, lambda prefix: self._keep is not None or prefix in opened)
+        rows = tree_rows(items, self._columns[0].text, lambda prefix: self._filter is not None or prefix in opened)
         self._tree = {row.name: row for row in rows}
         return [{"name": row.name} if row.prefix else row.items[0] for row in rows]
 
     def _arrange(self, *, is_new_order: bool = False) -> None:
-        items = self._items if self._keep is None else [item for item in self._items if self._keep(item)]
+        items, undecided = (self._items, 0) if self._filter is None else self._filter.select(self._items)
+        titles = [self._sorted_by, *(self._filter.titles if self._filter else ())]
+        used = [column for column in (*self._columns, *self.hidden_columns) if column.title in titles]
+        self.coverage = coverage_of(self._items, used, undecided)
         column = next((one for one in self._columns if one.title == self._sorted_by), None)
         if column is not None:
             items = in_order(items, column.rank or column.value, self._descending)
@@ -389,6 +401,7 @@ class ItemTable(ScrollView, can_focus=True):
                 self.sort(
                     column.title, descending=not self._descending if column.title == self._sorted_by else column.number
                 )
+                self.post_message(self.Rearranged())
                 return
 
     # -- painting ------------------------------------------------------------------------------------------------------
@@ -404,6 +417,7 @@ class ItemTable(ScrollView, can_focus=True):
         super().watch_scroll_y(old_value, new_value)
         if round(old_value) != round(new_value):
             self._fit()
+            self.post_message(self.Rearranged())
 
     @property
     def _room(self) -> int:

@@ -159,6 +159,7 @@ def _title(view: ResourceView, table: ItemTable | None, modes: Sequence[str], wi
     if table is not None:
         shown = f"{len(table.shown):,}"
         title.append((f"  {shown} of {table.total:,}" if len(table.shown) != table.total else f"  {shown}", ""))
+        title += [(f"  {table.coverage.remark}", f"{WARNING} {STRONG}")] if table.coverage.remark else []
         title += [(f"  {mode}", WARNING) for mode in (*modes, *([f"{table.marks:,} marked"] if table.marks else ()))]
     return [
         (shortened(neutral(view.heading), max(width // 3, width - 2 * _BORDER_CELLS - width_of(title))), ""),
@@ -193,6 +194,8 @@ def _missing_permission(view: ResourceView, source: str, message: str) -> Sequen
 
 def _notice(view: ResourceView, table: ItemTable) -> Sequence[Line]:
     sources = view.sources()
+    if table.coverage.remark:
+        return [[("no row with a known value matches the filter; esc clears the filter", MUTED)]]
     if table.total:
         return [[("no row matches the filter; esc clears the filter", MUTED)]]
     if sources and view.store.age_s(sources[0].name) is None:

@@ -9,11 +9,11 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.dashboard import dashboard
 
+from logctl.admin.listings.filters import RowFilter
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.compaction import Compaction
 from logctl.tui.screens.partitions import Partitions
 from logctl.tui.widgets.columns import ALERT
-from logctl.tui.widgets.filters import keep
 
 
 @pytest.fixture(scope="module")
@@ -74,10 +74,10 @@ def test_compacted_topics_are_listed_with_their_cleaning_settings(node):
 
 
 def test_plain_text_finds_compacted_topics_by_name_and_not_by_policy():
-    columns = Compaction(ReadingStore()).columns()
+    columns = [column.for_filter() for column in Compaction(ReadingStore()).columns()]
     rows = [{"name": name, "cleanup.policy": "compact"} for name in ("companies", "users")]
-    assert list(filter(keep("comp", columns), rows)) == rows[:1]
-    assert list(filter(keep("policy=comp", columns), rows)) == rows
+    assert RowFilter("comp", columns).select(rows)[0] == rows[:1]
+    assert RowFilter("policy=comp", columns).select(rows)[0] == rows
 
 
 def test_a_log_in_the_active_segment_is_uncompacted_until_it_is_triggered(node):

@@ -7,11 +7,13 @@ from support.clusters.node import running_node
 from support.dashboard import dashboard
 
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.listings.order import in_order
+from logctl.admin.listings.units import NOT_READ
 from logctl.admin.nodes.cluster_view import ClusterView, faulty_topics
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.topics import Topics
-from logctl.tui.widgets.columns import ALERT, NOT_READ, WARNING, in_order
+from logctl.tui.widgets.columns import ALERT, WARNING
 
 
 @pytest.fixture(scope="module")

@@ -87,7 +87,7 @@ def test_items_with_rows_become_blocks_or_flat_csv() -> None:
     assert laid_out(view, Layout(columns=("name",), headers=False)) == "left:\npear\n\nright:\nquince\napple\n"
     rows = list(csv.reader(io.StringIO(laid_out(view, Layout(Format.CSV, sort="name")))))
     assert [row[:2] for row in rows] == [
-        ["basket", "name"], ["left", "pear"], ["right", "apple"], ["right", "quince"],
+        ["basket", "name"], ["right", "apple"], ["left", "pear"], ["right", "quince"],
     ]  # fmt: skip
 
 

@@ -12,12 +12,13 @@ import pytest
 from logctl.admin.catalogue.token import _period_ms
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.groups.reset_request import moment
+from logctl.admin.listings.columns import duration
+from logctl.admin.listings.filters import RowFilter
 from logctl.admin.topics import delete_records
 from logctl.client.positions import parse_time_ms
 from logctl.common.amounts import plain_setting
 from logctl.common.durations import parse_duration_s, span_ms
 from logctl.common.errors import UsageError
-from logctl.tui.widgets.filters import keep
 
 NOW_S = 1_800_000_000
 SPELLINGS = {
@@ -40,8 +41,7 @@ def trim_age_ms(text):
 
 
 def filter_equals(text, value_ms):
-    column = SimpleNamespace(title="AGE", value=lambda item: item["age"])
-    return keep(f"age>={text} age<={text}", [column])({"age": value_ms})
+    return RowFilter(f"age={text}", [duration("AGE", "age")]).select([{"age": value_ms}])[0]
 
 
 def test_a_duration_has_the_same_value_everywhere():

@@ -5,6 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from logctl.admin.listings.columns import plain
+from logctl.admin.listings.order import in_order
 from logctl.tui.charts.drawing import BYTES_PER_SECOND, PER_SECOND, RECORDS, Chart, ChartSet, Curve
 from logctl.tui.charts.keys import moved_cursor
 from logctl.tui.charts.marks import CHANGE, ONSET, TimeMark, mark_lines, time_marks
@@ -19,7 +20,7 @@ from logctl.tui.panes.layout import pane_lines, pane_table_lines
 from logctl.tui.panes.overview import OverviewCharts
 from logctl.tui.screens.groups import GroupsView
 from logctl.tui.view import Detail, PaneTable
-from logctl.tui.widgets.columns import in_order, listed
+from logctl.tui.widgets.columns import listed
 from logctl.tui.widgets.styled import width_of
 
 NOON_S = 43_200

@@ -13,9 +13,10 @@ from textual.app import App
 
 from logctl.admin.listings.columns import count, plain, size
 from logctl.admin.listings.text import neutral
-from logctl.common.errors import UsageError
-from logctl.tui.widgets.columns import aligned, all_listed, fitted, short_cells
-from logctl.tui.widgets.filters import keep
+from logctl.admin.listings.units import NOT_READ
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.widgets.columns import aligned, all_listed, figure, fitted, short_cells
 from logctl.tui.widgets.table import ItemTable
 
 LISTED = (plain("NAME", "name"), plain("STATE", "state", spare=1), count("LAG", "lag"), size("SIZE", "size"))
@@ -27,40 +28,6 @@ def item(name, state="ok", lag=0, size=0):
 
 
 ITEMS = [item("pay", "empty", 5, 3 << 20), item("orders", lag=2000), item("Payments-test", lag=None, size=100)]
-
-
-def test_a_filter_takes_shell_patterns():
-    for text, names in {"PAY*": ["pay", "Payments-test"], "!pay*": ["orders"], "*der": [], "p?y": ["pay"]}.items():
-        assert [row["name"] for row in filter(keep(text, COLUMNS), ITEMS)] == names
-
-
-@pytest.mark.parametrize(
-    ("text", "kept"),
-    [
-        ("", ["pay", "orders", "Payments-test"]),
-        ("PAY", ["pay", "Payments-test"]),
-        ("pay !test", ["pay"]),
-        ("empty", ["pay"]),
-        ("state=emp", ["pay"]),
-        ("lag>1000", ["orders"]),
-        ("lag>=5 lag<10", ["pay"]),
-        ("size>1MiB", ["pay"]),
-        ("re:^o.*s$", ["orders"]),
-        ("!re:^or", ["pay", "Payments-test"]),
-        ("lag>", ["pay", "orders", "Payments-test"]),
-        ("!", ["pay", "orders", "Payments-test"]),
-        ("a=b", []),
-    ],
-)
-def test_a_filter_keeps(text, kept):
-    holds = keep(text, COLUMNS) or (lambda item: True)
-    assert [one["name"] for one in ITEMS if holds(one)] == kept
-
-
-@pytest.mark.parametrize("text", ["re:(", "lag>many", "size>1parsec"])
-def test_a_filter_that_cannot_be_read_is_refused(text):
-    with pytest.raises(UsageError):
-        keep(text, COLUMNS)
 
 
 @given(st.text(max_size=30), st.integers(1, 40), st.booleans())
@@ -116,6 +83,21 @@ def shown_after(act, items=ITEMS, size=(60, 8)):
             return [table.render_line(y).text for y in range(size[1])], table
 
     return asyncio.run(run())
+
+
+def test_a_filter_wants_the_figures_of_all_rows_and_counts_those_that_were_read():
+    store = ReadingStore()
+    store.put(Reading("figures", ReadItems([{"name": "pay", "records": 0}])))
+    records = figure(count("RECORDS", "records"), store, "figures", missing=NOT_READ)
+
+    def act(table):
+        table.show(ITEMS, [*COLUMNS, records])
+        assert table.coverage == ({}, "")
+        table.filter("!records>0")
+
+    _, table = shown_after(act)
+    assert table.shown == ITEMS[:1]
+    assert table.coverage == ({"figures": ["pay", "orders", "Payments-test"]}, "RECORDS read for 1 of 3")
 
 
 def test_the_cursor_stays_on_its_item():

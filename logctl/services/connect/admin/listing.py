@@ -189,7 +189,12 @@ LISTED: Final = Listing(
         plain("NAME", "name"),
         plain("TYPE", "type", spare=USEFUL),
         Column("STATE", state_text),
-        Column("TASKS", lambda item: f"{item['running_tasks']}/{item['task_count']}", number=True),
+        Column(
+            "TASKS",
+            lambda item: f"{item['running_tasks']}/{item['task_count']}",
+            number=True,
+            key=lambda item: item["running_tasks"],
+        ),
         count("LAG", "lag"),
         Column("PLUGIN", lambda item: item["plugin"].rpartition(".")[2], spare=DETAIL),
         plain("WORKER", "worker", wide=True),
