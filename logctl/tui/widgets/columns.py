@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
@@ -65,6 +66,15 @@ class TableColumn(NamedTuple):
     is_minimum: Callable[[Item], object] | None = None
     source: str = ""
     """The source of figures that arrive after the rows. It reads all rows while the column sorts or filters."""
+    count_unread: Callable[[Sequence[Item]], int] | None = None
+    """A quicker way to the result of `unread`."""
+
+    def unread(self, items: Sequence[Item]) -> int:
+        """Count the items whose figure was not read, or could not be read."""
+        if self.count_unread:
+            return self.count_unread(items)
+        value, text = self.value, self.text
+        return sum(text(item) in (NOT_READ, REFUSED) for item in items if value(item) is None)
 
     def for_filter(self, *, is_hidden: bool = False) -> Column:
         """Return the column for a `RowFilter`. Hidden columns and figures are searched only by their title."""
@@ -116,8 +126,9 @@ def figure(
 
     def text(item: Item) -> str:
         found = store.item(source, item["name"])
-        if found is not None:
-            return plain.text(found)
+        return missing_text() if found is None else plain.text(found)
+
+    def missing_text() -> str:
         reading = store.reading(source)
         if reading.error is not None:
             return REFUSED
@@ -135,7 +146,13 @@ def figure(
         found = store.item(source, item["name"])
         return found and plain.is_minimum and plain.is_minimum(found)
 
-    return plain._replace(text=text, value=value, style=styled, is_minimum=is_minimum, source=source)
+    def count_unread(items: Sequence[Item]) -> int:
+        found = list(filter(None, map(store.value(source).by_name.get, map(itemgetter("name"), items))))
+        return plain.unread(found) + (0 if missing_text() == UNKNOWN else len(items) - len(found))
+
+    return plain._replace(
+        text=text, value=value, style=styled, is_minimum=is_minimum, count_unread=count_unread, source=source
+    )
 
 
 def _shown(value: object) -> str:

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
-from logctl.admin.listings.units import NOT_READ, REFUSED
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import TableColumn
 
@@ -23,7 +22,6 @@ def coverage_of(items: Sequence[Item], used: Sequence[TableColumn], undecided: i
     figures = [column for column in used if column.source]
     wanted = {column.source: [item["name"] for item in items] for column in figures}
     for column in figures:
-        value, text = column.value, column.text
-        if unread := sum(value(item) is None and text(item) in (NOT_READ, REFUSED) for item in items):
+        if unread := column.unread(items):
             return Coverage(wanted, f"{column.title} read for {len(items) - unread:,} of {len(items):,}")
     return Coverage(wanted, f"{undecided:,} unknown left out" if undecided else "")
