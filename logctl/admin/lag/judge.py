@@ -27,7 +27,7 @@ from functools import cached_property, lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, PATIENCE_S, patience_for
+from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, PAST_S, PATIENCE_S, patience_for
 from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.lag import habits
 from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
@@ -239,7 +239,10 @@ class _Judge:
         if leaves_out or all(position.age_s < SLACK_S / 2 for position in positions):
             return None
         earlier = next(filter(None, (evidence.slow.get(position.entry[:2]) for position in positions)), None)
+        is_job = sum(not members for _, members in evidence.memberships) > _REPEATS  # its trend spans its runs
         from_s = max(self._now_s - HISTORY_S, evidence.gap_s, evidence.rejoined_s, self._started_s)
+        if is_job:
+            from_s, trend_s = max(self._now_s - PAST_S, evidence.gap_s), PAST_S / 2
         points = lag_points(self._samples, columns, from_s)
         if earlier and self._now_s - evidence.gap_s < 2 * trend_s:
             return earlier if points[-1].lag >= _RECOVERED_SHARE * points[0].lag else None
@@ -306,7 +309,7 @@ class _Judge:
         if outage := self._evidence.outage:
             return LagVerdict(None, f"the consumer is not judged while {outage}")
         if not self._has_consumer(position):
-            return self._without_consumer(position)
+            return self._without_consumer(position, slow)
         if entry.may_be_markers and position.still_s > min(self._allowance_s, self._patience_s / 2):
             return LagVerdict(None, "no unread record was fetched, and the lag may consist of transaction markers")
         if position.still_s >= position.patience_s and not self._is_delayed_as_usual(position):
@@ -325,7 +328,7 @@ class _Judge:
         has_hung = entry.committed is None and position.still_s - absent_s >= 0.8 * MAX_POLL_S
         return has_hung or (position.is_restarting and absent_s <= _RESTART_S)
 
-    def _without_consumer(self, position: _Position) -> LagVerdict:
+    def _without_consumer(self, position: _Position, slow: SlowWord | None) -> LagVerdict:
         entry, evidence = position.entry, self._evidence
         still_s = position.suspected_s if evidence.has_past else position.still_s
         is_confirmed, unread = still_s >= position.patience_s, self._unread(position)
@@ -335,6 +338,8 @@ class _Judge:
             )
         if is_confirmed or self._group.members:
             return _stopped(unread, still_s, True)._replace(progress="lag-growing" if self._is_written else None)
+        if slow:
+            return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(unread, "record")), never=True)
         if (
             len(evidence.memberships) > 1
             and self._is_written
@@ -386,8 +391,11 @@ class _Judge:
 
     def _moving(self, position: _Position, pace: Pace | None, slow: SlowWord | None) -> LagVerdict:
         evidence, (column, entry, *_) = self._evidence, position
-        rewinds = [one for one in evidence.rewinds.get(entry[:2], ()) if one.from_offset > entry.aged_offset]
-        if rewinds and rewinds[-1].at_s > max(self._started_s, self._now_s - _REWIND_SHOWN_S):
+        rewinds = evidence.rewinds.get(entry[:2], [])
+        # The rounds of a loop end at slightly different offsets.
+        loop_end = entry.aged_offset - (len(rewinds) >= _REPEATS) * self._unread(position) / 20
+        rewinds = [one for one in rewinds if one.from_offset > loop_end]
+        if any(last.at_s > max(self._started_s, self._now_s - _REWIND_SHOWN_S) for last in rewinds):
             reason = f"the committed offset went back from {rewinds[-1].from_offset} to {entry.committed}"
             return LagVerdict("rewinding", reason, progress="repeating" if len(rewinds) >= _REPEATS else None)
         if entry.committed is None:
@@ -409,9 +417,9 @@ class _Judge:
             return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(pace.lag, "record")), never=True, aging=aging)
         if position.suspected_s > self._allowance_s or pace.gain + pace.write_rate <= 0:
             return self._undecided(position, "{} unread; the proved standstill is too short to count as stalled")
-        if pace.gain > 0:
+        if pace.gain > pace.gain_error:
             return _catching_up(column, pace)._replace(aging=aging)
-        reason = "{} unread; the lag grows, but not yet for longer than a burst of records explains"
+        reason = "{} unread; the lag is not shrinking, but a burst of records may still explain that"
         return self._undecided(position, reason, "lag-growing")._replace(aging=aging)
 
     def _undecided(self, position: _Position, reason: str, progress: Progress | None = None) -> LagVerdict:

@@ -27,6 +27,8 @@ class Pace(NamedTuple):
     lag: int
     gain: float
     write_rate: float
+    gain_error: float
+    """By how much the times of the samples may overstate the gain; 0 once the lag has visibly fallen."""
 
 
 def lag_points(samples: Sequence[OffsetSample], indexes: Sequence[int], since_s: float) -> list[LagPoint]:
@@ -63,7 +65,9 @@ def pace_of(evidence: LagEvidence, indexes: Sequence[int], interval_s: float, al
     write_rate = (last.end - first.end) / (last.at_s - first.at_s)
     reads = latest_until(samples, begin.at_s), latest_until(samples, end.at_s)
     gain = (end.committed - begin.committed) / reads_s - write_rate
-    return Pace(reads, reads_s, (latest_until(samples, first.at_s), samples[-1]), last.lag, gain, write_rate)
+    is_level = max(point.lag for point in points) - last.lag <= 1.5 * interval_s * write_rate + last.lag / 20
+    writes = latest_until(samples, first.at_s), samples[-1]
+    return Pace(reads, reads_s, writes, last.lag, gain, write_rate, is_level * write_rate / 2)
 
 
 class Commit(NamedTuple):

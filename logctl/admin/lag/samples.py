@@ -49,7 +49,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
 def _with_unlisted(evidence: LagEvidence, at_s: float, lag: GroupLag) -> GroupLag:
     """Keep the partitions without a commit while members restart, when the coordinator does not list them."""
     is_settled = lag.group.members and not lag.group.is_rebalancing
-    if not evidence.first_ends or is_settled or at_s - evidence.memberships[-1].at_s > HISTORY_S:
+    if is_settled or at_s - evidence.memberships[-1].at_s > HISTORY_S:
         return lag
     absent = evidence.first_ends.keys() - {entry[:2] for entry in lag.partitions}
     kept = [entry._replace(member=None) for entry in evidence.lag.partitions if entry[:2] in absent]

@@ -418,7 +418,7 @@ def _slow(evidence: Evidence, backlog: Backlog) -> Cause | None:
     progress, burst = slow[0][1].progress, burst_text(evidence, backlog.group)
     hint = MORE_MEMBERS if slow[0][0].is_shared else FASTER_CONSUMERS if backlog.is_fully_scaled else MORE_CONSUMERS
     detail = unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else "") + _age_text(evidence, slow)
-    if not is_growing:
+    if 3 * growth <= sum(verdict.produce_rate or 0.0 for _, verdict in slow) or not is_growing:
         hint += f"; if the group is late by design, {_delay_advice(backlog)}"
     return cause(
         "group-falling-behind",

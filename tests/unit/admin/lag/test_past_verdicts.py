@@ -6,7 +6,7 @@ import math
 import re
 
 import pytest
-from support.ordinary_site.simulated.application import LIBRDKAFKA, TOPIC, wall_ms
+from support.ordinary_site.simulated.application import JAVA, LIBRDKAFKA, TOPIC, wall_ms
 from support.ordinary_site.simulated.habit_stories import HABITUAL, UNUSUAL
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steady
 from support.ordinary_site.simulated.watcher import Watcher
@@ -269,3 +269,57 @@ def test_endless_rebalances_are_named_again_after_an_outage():
     watcher.monitor._model.evidence["app"].outage = "a disk is full"
     words = [said.judged.verdict.word for said in watcher.statements(1000)]
     assert ("ok" in words, set(words[10:])) == (False, {"behind"})
+
+
+@pytest.mark.parametrize(("share", "backlog", "word"), [(0.4, 0, "falling-behind"), (1.5, 3000, None)])
+def test_a_job_whose_runs_leave_more_and_more_records_is_falling_behind(share, backlog, word):
+    def takes_a_limited_batch(app):
+        app.habits, app.interval_s, app.rate = LIBRDKAFKA, 5, 1
+        app.arrivals, app.committed, app.capacity = [[]], {0: 0}, share * 170 / 17
+        app.write(backlog)
+        while True:
+            app.start(1)
+            yield 20
+            app.commit_all()
+            app.start(0)
+            yield 150
+
+    watcher = Watcher(takes_a_limited_batch, 0)
+    watcher.play(8 * 170 + 30)
+    for _ in range(4):
+        assert watcher.single_run().judged.verdict.word == word
+        watcher.play(35)
+
+
+def test_a_long_constant_delay_is_always_listed_with_a_way_out():
+    def delay_queue(app):
+        app.delay_s, app.interval_s = 900, 30
+        yield from steady(app)
+
+    for seed in range(3):
+        watcher = Watcher(delay_queue, seed)
+        watcher.play(1300)
+        for _ in range(6):
+            watcher.play(47)
+            [cause] = watcher.single_run().causes
+            assert cause["severity"] == "info" or "group delay set" in cause["hint"]
+
+
+def test_a_loop_over_the_same_records_is_named_in_each_of_its_phases():
+    def restarts_from_a_checkpoint(app):
+        app.habits, app.interval_s, app.rate = JAVA, 20, 1
+        app.arrivals, app.committed, app.capacity = [[]], {0: 0}, 2
+        app.start(1)
+        yield 200
+        while True:
+            [consumer] = app.consumers
+            consumer.positions[0], consumer.polled = 100, 0
+            consumer.fetched.clear()
+            app.commit_all()
+            yield 110
+
+    watcher = Watcher(restarts_from_a_checkpoint, 0)
+    watcher.play(900)
+    for _ in range(16):
+        watcher.play(7)
+        assert watcher.single_run().warnings == ["Group app keeps reading the same records"]
