@@ -85,3 +85,10 @@ Host kafka
     with RemoteNodes(hosts, refuse_to_ask, known_hosts=KnownHosts(server.known_hosts, ())) as nodes:
         [done] = [event for event in nodes.run(None, ["true"]) if isinstance(event, RemoteDone)]
     assert done.code == 0
+
+
+@pytest.mark.parametrize("host", ["bastion", "127.0.0.1"])
+def test_the_user_of_a_jump_host_ends_at_the_last_at_sign(folder: Path, host: str) -> None:
+    (folder / "config").write_text(f"Host a\n  ProxyJump ops@corp.example@{host}:2200\n")
+    hosts = hosts_with("      a:\n")
+    assert jump_host(hosts["a"].jump, hosts)[1:4] == (host, 2200, "ops@corp.example")
