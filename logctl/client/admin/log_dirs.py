@@ -221,7 +221,8 @@ def _log_dir(broker: int, result: DescribeLogDirsResult) -> BrokerLogDir:
 
 
 def _known(size_bytes: int) -> int | None:
-    return size_bytes if size_bytes >= 0 else None
+    """Return None for a size that is not reported, or that overflowed, which Apache Kafka reports as 8 EiB."""
+    return size_bytes if 0 <= size_bytes < 2**63 - 1 else None
 
 
 def leader_sizes(cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
