@@ -28,8 +28,8 @@ _REGION_CODES: Final = ("PermanentRedirect", "AuthorizationHeaderMalformed", "Il
 _TOKEN_CODES: Final = ("ExpiredToken", "InvalidToken", "TokenRefreshRequired")
 _TRANSIENT_STATUSES: Final = (408, 429, 500, 502, 503, 504)
 _TRANSIENT_CODES: Final = ("SlowDown", "InternalError", "ServiceUnavailable", "RequestTimeout", "OperationAborted")
-_MISCONFIGURED: Final = re.compile(r"InvalidCertificate|InvalidContentType|InvalidMessage|not known|No address")
-"""Errors of TLS, and the resolver's answer that a name does not exist."""
+_MISCONFIGURED: Final = re.compile(r"InvalidCertificate|InvalidContentType|InvalidMessage|service not known|No address")
+"""Errors of TLS, and the resolver's answer that a name does not exist. macOS has one text for that and a timeout."""
 
 
 class CloudFailure(NamedTuple):
