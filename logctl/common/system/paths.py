@@ -8,7 +8,9 @@ import sys
 from pathlib import Path
 from typing import Final
 
-_RESERVED_NAME: Final = r'(?is)(CON|PRN|AUX|NUL|COM\d|LPT\d) *(\..*)?|.*[<>:"\\|?*\x00-\x1f].*|.*[. ]'
+_RESERVED_NAME: Final = (
+    r'(?is)(CON|CON(IN|OUT)\$|PRN|AUX|NUL|(COM|LPT)[\d¹²³]) *(\..*)?|.*[<>:"\\|?*\x00-\x1f].*|.*[. ]'
+)
 _UNESCAPED_PATH: Final = r"(file:|\$\{(file|directory):)?[A-Za-z]:\\(?!\\)"
 _VERBATIM: Final = "\\\\?\\"
 

@@ -49,7 +49,8 @@ def bind_unused(probe: socket.socket, host: str, port: int) -> None:
             client.settimeout(_LOOPBACK_TIMEOUT_S)
             if client.connect_ex((host, port)) == 0:
                 raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
-    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    if sys.platform != "win32":  # on Windows, the option allows binding a port that is in use
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     probe.bind((host, port))
 
 
