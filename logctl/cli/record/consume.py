@@ -11,7 +11,7 @@ from collections.abc import Callable
 from enum import Enum
 from functools import partial
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -86,6 +86,18 @@ Shape = Annotated[
         help="Output template: %t topic, %p partition, %o offset, %T timestamp, %D date, %k key, %s value, %h headers; "
         "with --share-group, %d delivery count.",
     ),
+]
+_FIELD_CODES: Final = {
+    "topic": "%t",
+    "partition": "%p",
+    "offset": "%o",
+    "timestamp": "%D",
+    "headers": "%h",
+    "key": "%k",
+}
+Fields = Annotated[
+    list[str] | None,
+    typer.Option("--print", metavar="FIELD,...", help=f"Print these before each value: {', '.join(_FIELD_CODES)}."),
 ]
 IsolationLevel = Annotated[
     Isolation,
@@ -223,6 +235,7 @@ def consume_command(
     key_file: schema.KeySchemaFile = None,
     proto_path: schema.ProtoPath = None,
     avro_json: schema.AvroJson = False,
+    fields: Fields = None,
     shape: Shape = None,
     formatter: FormatterProperty = None,
     isolation: IsolationLevel = Isolation.UNCOMMITTED,
@@ -230,6 +243,7 @@ def consume_command(
 ) -> int | None:
     """Read records, by default up to the current end of the topic, and print their values.
 
+    Details:
     The order within a partition is kept. A record must match all filters. Masking rules (the property logctl.mask) hide
     parts of the records. Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer and
     kafka-console-share-consumer.
@@ -255,7 +269,9 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     keep, words = _filtered(session, given.search, *filters)
     form, is_shared = given.form, given.share_group is not None
     flags = {part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag}
-    printed = _printed(form, given.shape, given.formatter, flags, given.null_value, is_shared)._replace(searched=words)
+    printed = _printed(form, _shape(given), given.formatter, flags, given.null_value, is_shared)._replace(
+        searched=words
+    )
     reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
     decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
     span = "beginning" if given.from_beginning else given.start, given.stop
@@ -417,6 +433,17 @@ def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | Non
             raise UsageError(f"--offsets: {word!r} is not a valid range", hint)
         spans[int(found[1])] = int(found[2]), int(found[3])
     return options._replace(partitions=tuple(spans), spans=spans)
+
+
+def _shape(given: SimpleNamespace) -> str | None:
+    """Return the template of --format or --print. JSON, YAML and CSV have all fields. Raises UsageError."""
+    fields = [field.strip() for text in given.fields or () for field in text.split(",")]
+    if unknown := [field for field in fields if field not in _FIELD_CODES]:
+        raise UsageError(f"--print: there is no field {unknown[0]!r}", f"the fields are {', '.join(_FIELD_CODES)}")
+    if fields and (given.shape is not None or given.formatter or given.count or given.form is RecordForm.RAW):
+        raise UsageError("--print cannot be combined with --format, --property, --count or -o raw")
+    template = "".join(f"{_FIELD_CODES[field]}\t" for field in fields) + "%s\n"
+    return template if fields and given.form is RecordForm.VALUE else given.shape
 
 
 def _printed(

@@ -76,6 +76,7 @@ Files = Annotated[
         "characters, use --json or --raw.",
     ),
 ]
+Value = Annotated[str | None, typer.Option("--value", metavar="TEXT", help="Write one record, and read no input.")]
 Headers = Annotated[
     list[str] | None,
     typer.Option("-H", "--header", "--headers", metavar="NAME=VALUE", help="Add this header to every record."),
@@ -133,6 +134,7 @@ def produce_command(
     topic: Annotated[str | None, typer.Argument(metavar="TOPIC", help="Topic to write to.")] = None,
     files: Files = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
+    value: Value = None,
     key_separator: KeySeparator = None,
     key: Annotated[str | None, typer.Option("-k", "--key", help="Give every record this key.")] = None,
     headers: Headers = None,
@@ -184,7 +186,7 @@ def produce_command(
     encoding = _Encoding(schemas, schema.StyleFlags(avro_json, id_place, proto_path), json_lines, key_form, value_form)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, inputs = _topic_and_files(topic, named, files or [])
-    source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
+    source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader, value), schemas)
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)
@@ -271,6 +273,7 @@ class _Shape(NamedTuple):
     as_new: bool
     raw: bool
     reader: list[str] | None
+    value: str | None
 
 
 def _source(
@@ -289,7 +292,8 @@ def _source(
         "--timestamp": plain.timestamp,
     }  # fmt: skip
     shapes = {
-        "--json": shape.json_lines, "--raw": shape.raw, "--tombstones": plain.tombstones, "--property": shape.reader
+        "--json": shape.json_lines, "--raw": shape.raw, "--tombstones": plain.tombstones, "--property": shape.reader,
+        "--value": shape.value is not None,
     }  # fmt: skip
     _check_shape({name for name in shapes if shapes[name]}, {name for name in given if given[name] is not None})
     encoded = [flags.part for flags in schemas if flags.is_given]
@@ -302,8 +306,10 @@ def _source(
     is_document = shape.json_lines or plain.tombstones or ("value" in encoded and plain.separator is None)
     source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, is_document)
     source = source._replace(finds_keys=True if plain.tombstones and plain.find_keys is None else plain.find_keys)
+    if shape.value is not None and files:
+        raise UsageError(f"--value cannot be combined with the input file {files[0]}", "quote a value with spaces")
     check(source.files)
-    return source
+    return source if shape.value is None else source._replace(files=(), only_line=as_bytes(shape.value))
 
 
 def _options(
@@ -412,7 +418,7 @@ def _separator(text: str | None) -> bytes | None:
 
 
 def _parse_header(text: str) -> tuple[str, bytes | None]:
-    name, equals, value = text.partition("=")
+    name, equals, value = text.partition("=" if "=" in text else ":")
     if not equals or not name:
         raise UsageError(f"--header {text}: a header has the form name=value")
     return name, value.encode("utf-8", "surrogateescape")

@@ -43,7 +43,7 @@ class InputStopped(Exception):
 class Source(NamedTuple):
     """Where records come from and how a line is read. `document`: the lines are text to be understood, and no
     payloads. `encode`: applies the schemas to the record of a line. `parse` None: `plain` reads the lines.
-    `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key."""
+    `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key. `only_line` replaces the files."""
 
     files: tuple[str, ...]
     parse: Callable[[bytes, int], Parsed | None] | None
@@ -54,11 +54,15 @@ class Source(NamedTuple):
     encode: Callable[[Parsed, int], Parsed] | None = None
     finds_keys: bool | None = None
     key_format: str = "string"
+    only_line: bytes | None = None
 
     def records(
         self, interrupts: intake.Interrupts, meter: intake.Meter, patience_s: Callable[[], float]
     ) -> Iterator[LineRun | list[tuple[Parsed, int]] | None]:
         """Records with the number of their line, in runs or lists; None when nothing is waiting."""
+        if self.only_line is not None:
+            yield from self._parsed([self.only_line], 0, "--value", 0)
+            return
         number = 0
         for name in self.files:
             with intake.opened(name) as descriptor:
