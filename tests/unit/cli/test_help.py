@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import re
 import textwrap
+from copy import copy
 
 import pytest
+from support.command_parser import command_of
 
-from logctl.admin.command_nesting import PARENTS
+from logctl.admin.command_nesting import PARENTS, unnested
 from logctl.cli.completion.complete import tree
-from logctl.cli.help_screens import split_help
+from logctl.cli.help_screens import arrange_help, grouped_options, split_help
 from logctl.cli.main import HEADINGS, main
+from logctl.cli.option_groups import OWN_GROUPS
 from logctl.tui.control.commands import completions, parsed
 from tools.cli_page import commands, pages
 
@@ -99,3 +102,37 @@ def test_the_help_has_the_preferred_spelling_and_the_reference_has_all(capsys):
 def test_the_dashboard_accepts_a_replaced_change_without_offering_it():
     assert "topic set-rf" not in [match.text for match in completions("topic set", [])]
     assert parsed("topic set-rf", None, []).changes == ("topic", "set-rf")
+
+
+def screen_of(command, with_details):
+    shown = copy(command.click)
+    vars(shown).pop("commands", None)
+    arrange_help(shown, tuple(unnested(command.path.split()[1:])), with_details=with_details)
+    return shown.get_help(shown.context_class(shown, info_name=command.path, terminal_width=78))
+
+
+@pytest.mark.slow
+def test_every_help_fits_two_screens_of_30_lines_and_names_every_option():
+    too_long = {}
+    for command in commands():
+        brief, whole = screen_of(command, False), "".join(screen_of(command, True).split())
+        for option in (option for option in command.click.params if option.opts[0][0] == "-" and not option.hidden):
+            assert any(re.search(rf"[ /]{name}\b", brief) for name in option.opts), (command.path, option.opts)
+            assert "".join(option.help.split()) in whole
+        if brief.count("\n") >= 60:
+            too_long[command.path] = brief.count("\n")
+    assert too_long == {}, "name groups of options in logctl/cli/option_groups.py"
+
+
+@pytest.mark.slow
+def test_a_group_names_only_options_of_its_command():
+    for path, groups in OWN_GROUPS.items():
+        grouped = grouped_options(command_of(path.split())[0], path.split())
+        assert [len(grouped[group]) for group in groups] == [len(group.names.split()) for group in groups], path
+
+
+def test_the_common_options_take_a_few_lines_after_the_own_options(capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
+    own, _, common = help_of("state apply", capsys).partition("Other options:\n")
+    assert ("--on-drift" in own, "--context" in own, "-C/--context" in common) == (True, False, True)
+    assert len(common.split("\n\n")[0].splitlines()) <= 6

@@ -112,7 +112,7 @@ def test_the_registry_of_the_environment_replaces_that_of_neither_side(monkeypat
 def test_the_hint_for_a_dead_service_has_only_options_of_its_command(kind):
     hint = restart_hint(LocalService("one", kind, "died", bootstrap="127.0.0.1:1"))
     _, *words = shlex.split(hint.split("`")[1])
-    usage = run_command(*words[: words.index("run") + 1], "--help").out
+    usage = run_command("help", *words[: words.index("run") + 1]).out
     assert [word for word in words if word.startswith("-") and not re.search(f" {word}[ ,]", usage)] == []
 
 
