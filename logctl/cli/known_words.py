@@ -1,8 +1,8 @@
 """The commands and options of rpk, kafkactl and Apache Kafka's scripts, and what each is in logctl.
 
-A row is used only after the parser has refused a word (`misuse.py`), so no row can hide a word of logctl. A row with a
-text replaces the word. That is allowed only where both words mean the same: a command that changes the cluster with
-other defaults, such as a reset that is a dry run in the other tool, has an `Advice` instead, and nothing runs.
+A row is used only after the parser has refused a word (`misuse.py`), so no row can hide a word of logctl. A word is
+replaced only where both words mean the same. Otherwise its row has an `Advice`, which guesses no argument, and nothing
+runs.
 """
 
 from __future__ import annotations
@@ -23,7 +23,21 @@ class Unneeded(NamedTuple):
     takes_value: bool
 
 
-Meaning = str | Advice | Unneeded
+class ByValue(NamedTuple):
+    """The option's value decides. `cases`: a regular expression -> the new words, with its groups."""
+
+    cases: dict[str, str]
+    otherwise: str | Advice | None = None
+
+
+class DryRunUnless(NamedTuple):
+    """The other tool's command is a dry run without one of these options."""
+
+    command: str
+    options: tuple[str, ...]
+
+
+Meaning = str | Advice | Unneeded | ByValue | DryRunUnless
 
 
 def _use(*commands: str) -> Advice:
@@ -31,9 +45,9 @@ def _use(*commands: str) -> Advice:
 
 
 _BROKERS: Final = "use --bootstrap-server HOST:PORT instead"
-_RESET: Final = _use("group reset GROUP --topic TOPIC --to-earliest")
 _BY_TOPIC: Final = _use("reassign plan --topic TOPIC --to-brokers LIST")
-_TRIM: Final = _use("topic trim TOPIC --before-offset OFFSET")
+_HEADER: Final = ByValue({r"([^:=]+):(.*)": r"--header \1=\2"})
+_TRIM: Final = _use("topic trim TOPIC:PARTITION --before-offset OFFSET")
 _REVOKE: Final = _use("acl revoke")
 
 _ROWS: Final[dict[str, Meaning]] = {
@@ -54,6 +68,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "contexts": "context",
     "playbooks": "playbook",
     "services": "service",
+    "lag": "group lag",
+    "health": "cluster health",
     "dashboard|ui|tui": "dash",
     "security acl": "acl",
     "security user": "user",
@@ -70,14 +86,36 @@ _ROWS: Final[dict[str, Meaning]] = {
     "context delete": "context remove",
     "connect plugin delete": "connect plugin remove",
     # Topics and records.
+    "consume": "record consume",
+    "consume -b": ByValue({r"([^-].*:\d+)": r"-b \1"}, "--from-beginning"),
+    "produce": "record produce",
+    "produce -H|--header": _HEADER,
+    "produce --null-value": ByValue({r"([^-].*)": r"--null-value \1"}, "--value= --null-value="),
     "topic consume": "record consume",
-    "topic consume -o|--offset": Advice("give the start with --from: beginning, end, an offset, -N or a time"),
-    "topic consume -f": Advice("give an output template with --format, or wait for new records with --follow"),
+    "topic consume -o|--offset": ByValue(
+        {
+            r"(json|yaml|csv|raw|value)": r"--output \1",
+            r"(start|beginning|-?\d+|@\d{13})(:end)?": r"--from \1",
+            r"@-(\d+[smh])(:end)?": r"--from \1",
+            r"(\d+)[:-](\d+)": r"--from \1 --to \2",
+            r":end": "--from beginning",
+            r"end": "--from end --follow",
+        },
+        Advice("give the range with --from POSITION and --to POSITION: beginning, end, an offset or a time"),
+    ),
+    "topic consume -f|--format": ByValue(
+        {r"((?:[^%]|%[tpok](?!\{))*)%v([^%{]*)": r"--format \1%s\2", r"json": "--output json"},
+    ),
     "topic produce": "record produce",
+    "topic produce -H|--header": _HEADER,
     "topic produce -Z|--tombstone": _use("record produce TOPIC --tombstones", "record produce TOPIC --null-value TEXT"),
     "topic alter-config": "topic alter",
-    "topic trim-prefix|delete-records": _TRIM,
-    "topic truncate|purge|empty": _use("topic trim TOPIC --to-latest"),
+    "topic delete-records": _TRIM,
+    "topic trim-prefix": "topic trim",
+    "topic trim-prefix -o|--offset": ByValue({r"(\d+)": r"--before-offset \1", "end": "--to-latest"}),
+    "topic trim --offset": Advice("use --before-offset OFFSET, --before TIME or --to-latest"),
+    "topic trim -p|--partition|--partitions": Advice("name a partition as TOPIC:PARTITION"),
+    "topic truncate|purge|empty": "topic trim --to-latest",
     "topic compact": _use("compact trigger TOPIC", "topic alter TOPIC --config cleanup.policy=compact"),
     "topic reassign|move": _BY_TOPIC,
     "topic config|configs": _use("config list --topic TOPIC", "config set --topic TOPIC NAME=VALUE"),
@@ -92,41 +130,63 @@ _ROWS: Final[dict[str, Meaning]] = {
     "topic alter -s|--set": "--config",
     "topic alter -d|--delete": "--delete-config",
     "topic alter --append|--subtract": _use("config append --topic TOPIC", "config subtract --topic TOPIC"),
-    "topic add-partitions -n|--num": Advice("give the new total: `logctl topic alter TOPIC --partitions N`"),
+    "topic add-partitions -n|--num|--limit": Advice("give the new total: `logctl topic alter TOPIC --partitions N`"),
     "topic|group delete -r|--regex": Advice("use --matching, which takes a shell pattern such as 'test-*'"),
     "topic list -i|--internal": Unneeded(takes_value=False),
     "topic list -d|--detailed": _use("partition list"),
     "topic describe -p|--print-partitions|-s|--print-summary": Unneeded(takes_value=False),
     "topic describe -a|-c|--print-all|--print-configs|--all-configs": _use("config list --topic TOPIC --all"),
     "topic describe --partition-size-limit-per-response": Unneeded(takes_value=True),
-    "record consume --num": "--max-messages",
+    "record consume --num|--limit": "--max-messages",
     "record consume --partitions": "--partition",
     "record consume --read-committed": "--isolation read_committed",
     "record consume -r|--regex": Advice("use --include REGEX in place of the topic's name"),
     "record consume --tail": Advice("use --from -N for the last N records of each partition"),
-    "record consume --from-timestamp|--to-timestamp": Advice("give the time to --from or --to"),
-    "record consume -k|--print-keys|-t|--print-timestamps|--print-headers": Advice("use --format '%D %k %s %h\\n'"),
+    "record consume --since|--from-timestamp": "--from",
+    "record consume --until|--to-timestamp": "--to",
+    "record consume -k|--print-key|--print-keys": "--print key",
+    "record consume -t|--print-timestamps": "--print timestamp",
+    "record consume --print-headers": "--print headers",
+    "record consume --print-partitions": "--print partition",
+    "record consume --print-all": "--print partition,offset,timestamp,headers,key",
+    "record consume --filter-key": "--key",
+    "record consume --filter-header": "--header",
+    "record consume --filter-value": Advice("use --search TEXT or --grep REGEX"),
+    "record consume --key-encoding": "--key-format",
+    "record consume --value-encoding": "--value-format",
+    "record consume --use-schema-registry": "--decode",
     "record consume -e|--exit|--skip-message-on-error": Unneeded(takes_value=False),
-    "record produce -v|--value": Advice("give the values on stdin, one a line"),
-    "record produce -f|--format": Advice(
-        "each input line is a value; for '%k %v\\n' use --key-separator ' ', and for headers or partitions use --json"
+    "record produce -v": "--value",
+    "record produce -f|--format|--file": ByValue(
+        {r"%k([^%{]+)%v\\n": r"--key-separator \1", r"([^-%][^%]*)": r"\1"},
+        Advice("each input line is a value; for keys use --key-separator TEXT, and for headers or partitions --json"),
     ),
     "record produce -S|--separator": "--key-separator",
     "record produce --sync": Unneeded(takes_value=False),
     "record produce --batch-size|--max-partition-memory-bytes|--max-memory-bytes|--message-send-max-retries"
     "|--retry-backoff-ms|--request-timeout-ms|--max-block-ms|--metadata-expiry-ms|--socket-buffer-size": Unneeded(True),
     # Groups.
-    "group seek|reset-offsets": _RESET,
-    "group offset-delete": _use("group delete-offsets GROUP --topic TOPIC"),
+    "group seek": "group reset",
+    "group reset-offsets": DryRunUnless("group reset", ("--execute", "--yes", "-y")),
+    "group offset-delete": "group delete-offsets",
     "group offsets": "group lag",
     "group lag|describe|members --all": "--all-groups",
     "group list -s|--states": "--state",
-    "group reset|delete-offsets|lag -t": "--topic",
+    "group reset|delete-offsets|lag -t|--topics": "--topic",
+    "group reset|delete-offsets -p|--partition": Advice("name partitions with --topic TOPIC:PARTITION"),
+    "group reset -e": "--execute",
+    "group reset --offset": "--to-offset",
     "group reset --oldest": "--to-earliest",
     "group reset --newest": "--to-latest",
-    "group reset --to": Advice("use --to-earliest, --to-latest, --to-offset or --to-datetime"),
+    "group reset --to": ByValue(
+        {"start|earliest|beginning": "--to-earliest", "end|latest": "--to-latest", r"(\d{13})": r"--to-datetime @\1"},
+        Advice("use --to-earliest, --to-latest, --to-offset OFFSET or --to-datetime TIME"),
+    ),
     "group reset --to-group": _use("group clone-offsets FROM TO"),
-    "group list|describe -t|-l|--only-with-lag|--print-lag-per-topic": _use("group lag"),
+    "group list|describe -t|--topic": _use("group lag --topic TOPIC"),
+    "group list|describe -l|--only-with-lag|--print-lag-per-topic|-c|--print-commits": _use("group lag"),
+    "group describe -m|--members|--print-members": _use("group members GROUP"),
+    "group describe -s|--print-summary": _use("group lag GROUP --summary"),
     # ACLs, quotas and users.
     "acl add|create": "acl grant",
     "acl delete|remove|rm": _REVOKE,
@@ -135,19 +195,27 @@ _ROWS: Final[dict[str, Meaning]] = {
     "acl grant|revoke|list|explain -p": "--principal",
     "acl grant|revoke -t": "--topic",
     "acl grant|revoke -g": "--group",
-    "acl grant|revoke -a|--allow|--deny": Advice("--principal allows, and --deny-principal denies"),
+    "acl grant -a|--allow": Unneeded(takes_value=False),
+    "acl grant|revoke --deny": Advice("give the principal to --deny-principal"),
+    "acl revoke -a|--allow": "--permission allow",
     "acl grant|revoke -d": Advice("use --deny-principal to deny, or --dry-run to preview"),
-    "quota delete|remove|rm": _use("quota unset LIMIT --user USER"),
-    "quota alter|add|create": _use("quota set LIMIT=VALUE --user USER", "quota unset LIMIT --user USER"),
+    "quota delete|remove|rm": _use("quota unset LIMIT"),
+    "quota alter|add|create": "quota set",
+    "quota set --add": "--add-config",
+    "quota set --delete|--delete-config": _use("quota unset LIMIT"),
+    "quota set|unset|list|describe --name": ByValue({r"(user|client-id|ip)=(.+)": r"--\1 \2"}),
+    "quota set|unset|list|describe --default": ByValue({r"(user|client|ip)(-id)?": r"--\1-defaults"}),
     "user update": "user alter",
     "user describe": "user list",
     "user create|alter|delete -m": "--mechanism",
+    "user create|alter -p|--new-password": "--password",
     "user create|alter -i": "--iterations",
     # Brokers and partitions.
     "rebalance|balance": _use("reassign plan --balance bytes", "partition elect --preferred --all"),
     "reassign generate": _BY_TOPIC,
-    "leader-election": _use("partition elect --preferred --all"),
+    "leader-election": _use("partition elect"),
     "cluster metadata|status|describe": "cluster info",
+    "cluster brokers|nodes list": "node list",
     "cluster brokers|nodes": _use("node list", "node decommission NODE"),
     "cluster maintenance": _use("node demote NODE", "node drain NODE"),
     "cluster config": _use("config list --broker-defaults", "config set --broker-defaults NAME=VALUE"),
@@ -159,7 +227,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "cluster partitions transfer-leadership": _use("partition transfer-leader"),
     "cluster partitions unsafe-recover": _use("partition elect --unclean"),
     "cluster partitions": _use("reassign plan", "partition list"),
-    "cluster health -e|--exit-when-healthy": Advice("use --wait DURATION"),
+    "cluster health -e|--exit-when-healthy": "--wait",
     "cluster quorum --human-readable": Unneeded(takes_value=False),
     "container": _use("up", "down"),
     # Services.
@@ -172,15 +240,20 @@ _ROWS: Final[dict[str, Meaning]] = {
     "service run|start": _use("service connect run", "service registry run", "service flink run", "sql run"),
     "generate shell-completion": "completion",
     "generate": _use("metrics setup", "completion"),
+    # Ansible.
+    "playbook run|resume|rollback --diff": "--verbose",
+    "playbook run|plan -e|--extra-vars": "--parameter",
+    "playbook run --syntax-check": _use("playbook lint FILE"),
     # Contexts.
     "profile list": "context list",
     "profile use": "context use",
     "profile print|current": "context show",
+    "profile create": _use("context add NAME --bootstrap-server HOST:PORT"),
     "profile": _use("context --help"),
     "config get-contexts": "context list",
     "config use-context": "context use",
     "config current-context|view": "context show",
-    # kafkactl puts the verb first. Its changes have other defaults and flags (-v is a dry run), so none of them runs.
+    # kafkactl puts the verb first.
     "get|list topics|topic": "topic list",
     "get|list consumer-groups|cg|groups": "group list",
     "get|list brokers|nodes": "node list",
@@ -190,25 +263,32 @@ _ROWS: Final[dict[str, Meaning]] = {
     "describe consumer-group|cg|group": "group describe",
     "describe broker|node": "node describe",
     "describe user": "user list",
-    "create acl|access-control-list": _use("acl grant"),
-    "create consumer-group|cg": _RESET,
+    **{f"{verb} {noun}": f"{noun} {verb}" for verb in ("create", "alter", "delete") for noun in ("topic", "user")},
+    "clone topic": "topic clone",
+    "delete consumer-group|consumer-groups|cg|group": "group delete",
+    "create acl": "acl grant",
+    "create acl -o": "--operation",
+    "create acl -c": "--cluster",
+    "create acl -v": "--dry-run",
+    "create|alter topic -v": "--dry-run",
+    "create consumer-group|cg": _use("group reset"),
     "alter|edit broker": _use("config set --broker BROKER NAME=VALUE"),
     "alter|edit partition": _use("reassign move TOPIC:PARTITION --to BROKERS"),
-    "clone consumer-group|cg": _use("group clone-offsets FROM TO"),
+    "clone consumer-group|cg": "group clone-offsets",
     "delete acl|access-control-list": _REVOKE,
     "delete records": _TRIM,
-    "delete consumer-group-offset|cgo|offset": _use("group delete-offsets GROUP --topic TOPIC"),
-    "reset consumer-group-offset|cgo|offset": _RESET,
+    "delete consumer-group-offset|cgo|offset": "group delete-offsets",
+    "reset consumer-group-offset|cgo|offset|offsets": DryRunUnless("group reset", ("--execute", "-e", "--yes", "-y")),
     # Options of every command that has the replacement.
     "--producer-property|--consumer-property": "--command-property",
     "--producer.config|--consumer.config|--admin.config": "--command-config",
     "--force|--no-confirm": "--yes",
-    "--dry|--validate-only": "--dry-run",
+    "--dry|--validate-only|--check": "--dry-run",
     "--verbose": "--output wide",
     "--format": "--output",
     "--brokers": "--bootstrap-server",
     "--profile": "--context",
-    "-w": Advice("use --watch DURATION"),
+    "-w": "--watch 2s",
     "--zookeeper|--broker-list": Advice(_BROKERS),
     "--bootstrap-controller": Advice(f"{_BROKERS}: brokers forward requests to the controller"),
 }
@@ -218,7 +298,7 @@ KNOWN_WORDS: Final[dict[tuple[str, ...], Meaning]] = {
     for words in product(*(alternatives.split("|") for alternatives in row.split()))
 }
 """The words of a command, or a command and one of its options -> the meaning. A nested command is named without its
-parent: `connect list`. An option after a borrowed command is refused although logctl has an option of that name."""
+parent: `connect list`. The row of an option after a borrowed command outranks logctl's option of that name."""
 
 SYNONYMS: Final = {
     "delete": ("rm", "remove", "del", "drop", "destroy"),

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
-from itertools import islice, takewhile, zip_longest
+from collections import deque
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import takewhile, zip_longest
 from typing import Any, Final
 
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import locate, tree
-from logctl.cli.known_words import KNOWN_WORDS, SYNONYMS, Advice, Unneeded
+from logctl.cli.known_words import KNOWN_WORDS, SYNONYMS, Advice, ByValue, DryRunUnless, Meaning, Unneeded
 from logctl.common.errors import UsageError
 
 _UNKNOWN: Final = re.compile(r"(No such command '(.*?)'\.)")
 _ENTITIES: Final = {"users": "--user", "clients": "--client", "ips": "--ip"}
 _ENTITY_OPTIONS: Final = {"--entity-type": True, "--entity-name": True, "--entity-default": False}
+_CLUSTER_OPTIONS: Final = ("-b", "--bootstrap-server", "--brokers", "-C", "--context", "--profile", "-X")
 _LONGEST_ROW: Final = 3
 _FEW: Final = 4
 
@@ -29,6 +31,8 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
     if unknown := _UNKNOWN.match(sentence):
         if (replaced := _with_own_command(words, len(path), unknown[1])) is not None:
             return replaced
+        if replaced := _with_reading_verb(path, words[len(path) :]):
+            return replaced
         if hint := _meant(path, words[len(path) :]):
             sentence = unknown[1]
     elif context and type(error).__name__ == "NoSuchOption":
@@ -36,6 +40,8 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
         if replaced != words:
             return replaced
         if hasattr(context.command, "commands") and not context.command.invoke_without_command:
+            if moved := _with_command_first(path, words[len(path) :]):
+                return moved
             hint = _for_option_of_group(path, words[len(path) :])
     raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage")
 
@@ -52,12 +58,40 @@ def _with_own_command(words: list[str], known_count: int, sentence: str) -> list
         meaning = KNOWN_WORDS.get(command[:length])
         if isinstance(meaning, Advice):
             raise UsageError(sentence, meaning.hint)
+        if isinstance(meaning, DryRunUnless):
+            meaning = meaning.command + " --dry-run" * set(words).isdisjoint(meaning.options)
         if isinstance(meaning, str):
-            for option in map(_option_name, takewhile(lambda word: word != "--", words[length:])):
-                if option[:1] == "-" and isinstance(clash := KNOWN_WORDS.get((*command[:length], option)), Advice):
-                    raise UsageError(f"`{' '.join(command[:length])}` does not take {option}", clash.hint)
-            return [*meaning.split(), *words[length:]]
+            options = locate(tree(), meaning.split()).command.get("options", {})
+            own = {name: option["value"] is not None for name, option in options.items()}
+            return [*meaning.split(), *_with_own_options(command[:length], words[length:], own, is_borrowed=True)]
     return None
+
+
+def _with_reading_verb(path: list[str], words: list[str]) -> list[str]:
+    """Return the words with `list` or `describe` in place of a synonym or before their noun; empty if neither fits."""
+    typed_noun = "" if path else "".join(words[1:2])
+    noun, rest = path or [str(KNOWN_WORDS.get((typed_noun,), typed_noun))], words[1 if path else 2 :]
+    for verb in ("list", "describe"):
+        if words[0] in (verb, *SYNONYMS[verb]):
+            meant = "list" if typed_noun.endswith("s") else verb
+            if meant in locate(tree(), noun).command.get("commands", {}) or (*noun, meant) in KNOWN_WORDS:
+                return [*noun, meant, *rest]
+    return []
+
+
+def _with_command_first(path: list[str], words: list[str]) -> list[str]:
+    """Return the words with the leading options that choose a cluster behind the command; empty without a command."""
+    count = 0
+    while words[count:] and _option_name(words[count]) in _CLUSTER_OPTIONS:
+        count += 1 + (words[count] in _CLUSTER_OPTIONS)
+    options, command = words[:count], [*path, *words[count:]]
+    if not words[count:] or words[count].startswith("-"):
+        return []
+    length = len(unnested(locate(tree(), command).path))
+    if replaced := _with_own_command(command, length, f"No such command {words[count]!r}."):
+        return [*options, *replaced]
+    command, length = unnested(command), max(length, len(path) + 1)
+    return [*command[:length], *options, *command[length:]]
 
 
 def _meant(path: list[str], words: list[str]) -> str:
@@ -66,6 +100,8 @@ def _meant(path: list[str], words: list[str]) -> str:
     script = words[0].removesuffix(".sh")
     if not path and script.startswith("kafka-"):
         return f"run Apache Kafka's scripts with `logctl apache {script}`"
+    if path == ["playbook"] and words[0].endswith((".yml", ".yaml")):
+        return "write `logctl playbook run` before the file"
     verbs = {words[0], *(verb for verb, others in SYNONYMS.items() if words[0] in others)}
     commands = [command for command in _commands_below(root, ()) if command[-1] in verbs]
     if path:
@@ -92,6 +128,8 @@ def _for_option_of_group(path: list[str], words: list[str]) -> str:
         meaning = KNOWN_WORDS.get((*path, verb))
         if isinstance(meaning, Advice):
             return meaning.hint
+        if isinstance(meaning, DryRunUnless):
+            meaning = meaning.command
         if isinstance(meaning, str) and path:
             return f"did you mean `logctl {meaning}`?"
         if verb in locate(tree(), path).command.get("commands", {}) and path:
@@ -113,35 +151,57 @@ def _option_name(word: str) -> str:
     return word[:2] if word[:1] == "-" and word[1:2] != "-" else word.partition("=")[0]
 
 
-def _with_own_options(path: list[str], arguments: list[str], own: dict[str, bool]) -> list[str]:
-    """Return the arguments with the command's options in place of known options. The command's own options and the
-    values of options stay as they are: `--key --force` sends the key `--force`."""
+def _with_own_options(
+    path: Sequence[str], arguments: list[str], own: Mapping[str, bool], *, is_borrowed: bool = False
+) -> list[str]:
+    """Return the arguments with the command's options in place of known options. The values of options stay as they
+    are: `--key --force` sends the key `--force`. `is_borrowed`: the path is another tool's command, and only the rows
+    of that command apply."""
     command = ["list" if word == "ls" else word for word in path]
     entities: list[tuple[str, str]] = []
     replaced: list[str] = []
-    words = iter(arguments)
-    for word in words:
-        if word == "--":
-            return [*replaced, *_entity_flags(entities), word, *words]
-        option = _option_name(word)
-        attached = word.removeprefix(option).removeprefix("=")
-        meaning = KNOWN_WORDS.get((*command, option), KNOWN_WORDS.get((option,))) if option[:1] == "-" else None
-        if option in own:
-            replaced += [word, *islice(words, own[option] and word == option)]
-        elif path[:1] == ["quota"] and option in _ENTITY_OPTIONS:
-            entities.append((option, attached or "".join(islice(words, _ENTITY_OPTIONS[option]))))
-        elif isinstance(meaning, Advice):
-            raise UsageError(f"No such option: {option}", meaning.hint)
-        elif isinstance(meaning, Unneeded) and (meaning.takes_value or word == option):
-            list(islice(words, meaning.takes_value and word == option))
-        elif isinstance(meaning, str) and (new := meaning.split()[0]) in own:
-            if word == option:
-                replaced += [*meaning.split(), *islice(words, own[new] and meaning == new)]
-            else:
-                replaced.append(f"{new}={attached}")
-        else:
+    words = deque(arguments)
+    while words and words[0] != "--":
+        option = _option_name(word := words.popleft())
+        general = None if is_borrowed or option in own else KNOWN_WORDS.get((option,))
+        meaning = KNOWN_WORDS.get((*command, option), general) if option[:1] == "-" else None
+        if command[:1] == ["quota"] and option in _ENTITY_OPTIONS:
+            entities.append((option, _attached(word) or "".join(_taken(words, _ENTITY_OPTIONS[option]))))
+        elif isinstance(meaning, str) and not is_borrowed and meaning.split()[0] not in own:
             replaced.append(word)
-    return [*replaced, *_entity_flags(entities)]
+        else:
+            replaced += _replacement(word, meaning, words, own)
+    return [*replaced, *_entity_flags(entities), *words]
+
+
+def _replacement(word: str, meaning: Meaning | None, following: deque[str], own: Mapping[str, bool]) -> list[str]:
+    """Return the words for an option and its value, which is taken from the following words. Raises UsageError."""
+    is_bare = word == _option_name(word)
+    if isinstance(meaning, ByValue):
+        value = next(iter(following), "") if is_bare else _attached(word)
+        for pattern, template in meaning.cases.items():
+            if match := re.fullmatch(pattern, value, re.DOTALL):
+                _taken(following, is_bare)
+                return [match.expand(part) for part in template.split()]
+        meaning = meaning.otherwise
+    if isinstance(meaning, Advice):
+        raise UsageError(f"No such option: {_option_name(word)}", meaning.hint)
+    if isinstance(meaning, Unneeded) and (meaning.takes_value or is_bare):
+        _taken(following, meaning.takes_value and is_bare)
+        return []
+    if not isinstance(meaning, str):
+        return [word, *_taken(following, own.get(word, False))]
+    if is_bare:
+        return [*meaning.split(), *_taken(following, own.get(meaning, False))]
+    return [f"{meaning.split()[0]}={_attached(word)}"]
+
+
+def _attached(word: str) -> str:
+    return word.removeprefix(_option_name(word)).removeprefix("=")
+
+
+def _taken(words: deque[str], is_wanted: bool) -> list[str]:
+    return [words.popleft()] if is_wanted and words else []
 
 
 def _entity_flags(given: Sequence[tuple[str, str]]) -> Iterator[str]:

@@ -27,6 +27,16 @@ def test_lines_go_in_and_come_out(logctl: Logctl, topic: str) -> None:
     assert logctl("record", "consume", topic) == (0, "one\n\nthree\n", "")
 
 
+def test_a_value_on_the_command_line_and_the_fields_before_a_value(logctl: Logctl, topic: str) -> None:
+    assert logctl("produce", topic, "-k", "a", "--value", "two\nlines", "-H", "h:1").code == 0
+    assert logctl("produce", topic, "-k", "b", "--value", "").code == 0
+    assert logctl("produce", topic, "-k", "c", "--null-value").code == 0
+    printed = logctl("consume", topic, "--since", "1h", "--print", "offset,headers", "--print-keys", "-Z", "null")
+    assert printed == (0, "0\th=1\ta\ttwo\nlines\n1\t\tb\t\n2\t\tc\tnull\n", "")
+    assert logctl("consume", topic, "-k", "-o", "json") == logctl("consume", topic, "-o", "json")
+    assert logctl("consume", topic, "--print", "size").code == logctl("produce", topic, "--value", "a", "b").code == 2
+
+
 def test_files_are_read_in_the_order_they_are_named(logctl: Logctl, topic: str, tmp_path: Path) -> None:
     (tmp_path / "a").write_text("a1\na2\n")
     (tmp_path / "b").write_text("b1")

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Callable
 from typing import Any
 
 import pytest
+from support.command_parser import command_of, suggestion_fault
 from typer.core import TyperCommand
 
 from logctl import __version__
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import answer
-from logctl.cli.known_words import KNOWN_WORDS, Advice
+from logctl.cli.known_words import KNOWN_WORDS, Advice, ByValue, DryRunUnless
 from logctl.cli.main import main
-from tools.cli_page import whole_app
 
 Parse = Callable[[str], tuple[list[str], dict[str, Any]]]
 
@@ -30,7 +31,7 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
 @pytest.fixture
 def parse(calls: list[Any]) -> Parse:
     def parsed(line: str) -> tuple[list[str], dict[str, Any]]:
-        assert main(line.split()) == 0
+        assert main(shlex.split(line)) == 0
         context = calls.pop()
         return unnested(context.command_path.split()[1:]), context.params
 
@@ -41,6 +42,32 @@ def parse(calls: list[Any]) -> Parse:
     ("given", "meant"),
     [
         ("broker list", "node list"),
+        ("consume t --since 1h --until 5m -e", "record consume t --from 1h --to 5m"),
+        ("consume t -b -k -t -b a:1", "record consume t --from-beginning --print key --print timestamp -b a:1"),
+        ("consume -b t", "record consume t --from-beginning"),
+        ("consume t --grep -b", "record consume t --grep -b"),
+        ("topic consume t -o -5 -f", "record consume t --from -5 --follow"),
+        ("topic consume t -o json --offset=3:9", "record consume t -o json --from 3 --to 9"),
+        (r"topic consume t -f '%k %v\n'", r"record consume t --format '%k %s\n'"),
+        (r"topic produce t -f '%k %v\n'", "record produce t --key-separator ' '"),
+        ("produce t -k a -v 'b c' -H h:x== -H u=a:b", "record produce t -k a --value 'b c' -H h=x== -H u=a:b"),
+        ("produce t --null-value -k a", "record produce t -k a --value '' --null-value ''"),
+        ("produce t --file in.txt", "record produce t in.txt"),
+        ("playbook run p --check --diff -e a=1", "playbook run p --dry-run -v -p a=1"),
+        ("group seek g --to end --topics t", "group reset g --to-latest --topic t"),
+        ("reset offset g -t t --newest", "group reset g --topic t --to-latest --dry-run"),
+        ("reset offset g -t t --oldest -e", "group reset g --topic t --to-earliest --execute"),
+        ("create topic t -p 3 -v", "topic create t --partitions 3 --dry-run"),
+        ("create acl -t t -o read -p User:a --allow", "acl grant --topic t --operation read --principal User:a"),
+        ("cluster quotas alter --add a=1 --name client-id=c", "quota set --add-config a=1 --client-id c"),
+        ("cluster health -e", "cluster health --wait"),
+        ("sql query show q", "sql query describe q"),
+        ("show cg g", "group describe g"),
+        ("get contexts", "context list"),
+        ("-b a:1 topic ls", "topic ls -b a:1"),
+        ("--context=prod get topics", "topic list -C prod"),
+        ("-C prod sql query list", "sql query list -C prod"),
+        ("topic -C prod consume t", "record consume t -C prod"),
         ("topic consume t --num 3 --read-committed", "record consume t -n 3 --isolation read_committed"),
         ("acl add --allow-principal User:a -t t", "acl grant --allow-principal User:a --topic t"),
         ("security acl create --topic t", "acl grant --topic t"),
@@ -78,6 +105,11 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
 @pytest.mark.parametrize(
     ("given", "named"),
     [
+        ("-b a:1", "options follow the command"),
+        ("-o json topic list", "options follow the command"),
+        ("playbook site.yml --check", "`logctl playbook run`"),
+        ("group seek g --to yesterday", "--to-datetime"),
+        ("topic rm t", "`logctl topic delete`?"),
         ("topic compact t", "`logctl compact trigger"),
         ("topic reassign t", "`logctl reassign plan --topic"),
         ("acl delete --topic t", "`logctl acl revoke`"),
@@ -86,10 +118,6 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("service connect list", "`logctl connector list`"),
         ("sql pause q", "`logctl sql query"),
         ("rebalance", "`logctl reassign plan --balance"),
-        ("group seek g --to start", "`logctl group reset"),
-        ("reset offset g -t t --oldest", "`logctl group reset"),
-        ("create topic t -v", "`logctl topic create`?"),
-        ("delete consumer-group g", "mean `logctl group delete`?"),
         ("topic produce t -Z -k a", "--tombstones"),
         ("topic produce t -f %k", "--key-separator"),
         ("topic produce t --format %k", "--key-separator"),
@@ -100,8 +128,6 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("acl --remove", "`logctl acl revoke`"),
         ("kafka-topics.sh --list", "`logctl apache kafka-topics`"),
         ("cluster lag", "`logctl group lag`"),
-        ("sql query show q", "`logctl sql query describe`"),
-        ("-b a:1 topic list", "options follow the command"),
         ("topic list --sync", "`logctl topic list --help`"),
         ("topic create t -p", "`logctl topic create --help`"),
         ("topic create t -dy", "--dry-run"),
@@ -128,29 +154,26 @@ def test_help_and_version_are_commands(calls: list[Any], capsys, given: str, pri
     assert printed in capsys.readouterr().out
 
 
-def command_of(words: list[str]) -> tuple[Any, list[str]]:
-    """The command that the first words name, and the other words."""
-    command, words = whole_app(), unnested(words)
-    while words and words[0] in getattr(command, "commands", {}):
-        command = command.commands[words.pop(0)]
-    return command, words
+def suggestions(words: tuple[str, ...], meaning: Any) -> list[str]:
+    """Return the command lines that a row runs or advises. A replaced option lacks its value."""
+    command = " ".join(words[:-1]) if words[-1].startswith("-") else ""
+    command = KNOWN_WORDS.get(words[:-1], command) if command else ""
+    match meaning:
+        case Advice(hint) if "`" in hint or not command:
+            return re.findall(r"`logctl (.*?)`", hint)
+        case Advice(hint):
+            return [f"{command} {option}" for option in re.findall(r"--[a-z-]+(?: -?[A-Z:]+\b)?", hint)]
+        case ByValue(cases, otherwise):
+            lines = [f"{command} {line}".replace(r"--\1", "--user") for line in cases.values()]
+            return [*lines, *suggestions(words, otherwise)]
+        case DryRunUnless():
+            return [f"{meaning.command} --dry-run"]
+    return [f"{command} {meaning}"] if isinstance(meaning, str) and not words[0].startswith("-") else []
 
 
 def test_every_row_names_commands_and_options_that_exist() -> None:
-    lines = set()
-    for words, meaning in KNOWN_WORDS.items():
-        if isinstance(meaning, Advice):
-            lines.update(re.findall(r"`logctl (.*?)`", meaning.hint))
-        elif isinstance(meaning, str) and not words[0].startswith("-"):
-            lines.add(" ".join([*words[:-1], meaning]) if words[-1].startswith("-") else meaning)
-    wrong = []
-    for line in sorted(lines):
-        command, rest = command_of(line.split())
-        options = {"--help", *(name for parameter in command.params for name in parameter.opts)}
-        has_unknown_verb = hasattr(command, "commands") and rest and not rest[0].startswith("-")
-        if has_unknown_verb or {word for word in rest if word.startswith("-")} - options:
-            wrong.append(line)
-    assert wrong == []
+    lines = {line for words, meaning in KNOWN_WORDS.items() for line in suggestions(words, meaning)}
+    assert {line: fault for line in lines if (fault := suggestion_fault(line.split()))} == {}
 
 
 def test_no_row_is_hidden_by_a_word_of_logctl() -> None:
