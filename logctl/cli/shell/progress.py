@@ -7,7 +7,7 @@ import threading
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Final
+from typing import Any, Final
 
 from logctl.admin.changes.account import ChangeAccount
 from logctl.admin.changes.events import (
@@ -83,7 +83,7 @@ class Account(ChangeAccount):
     def report(self, form: Format, error: LogctlError | None = None) -> None:
         """Write the result to stdout, if the format is meant for programs."""
         if is_for_programs(form):
-            document = self.document() | ({"failure": error.document()} if error else {})
+            document: dict[str, Any] = self.document() | ({"failure": error.document()} if error else {})
             write_for_programs(form, document, document["changes"], MADE_CHANGES)
 
 
