@@ -224,7 +224,7 @@ def _value(field: ChangeArgument, given: dict[str, Any]) -> Any:
     """Take the argument out of what Typer gives. Raises UsageError when it was given twice, with different values."""
     value, also = given.pop(field.name), given.pop(_also(field), None)
     if field.type is str and also:
-        value, *more = dict.fromkeys([*([] if value is None else [value]), *also])
+        value, *more = dict.fromkeys([*([] if value == field.default else [value]), *also])
         also = more[0] if more else None
     if _is_absent(also) or also == value:
         return value
