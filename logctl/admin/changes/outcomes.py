@@ -180,7 +180,7 @@ def progress_text(event: Progressed) -> str:
     ]
     if event.total_bytes:
         parts.append(f"{size_text(event.done_bytes)} of {size_text(event.total_bytes)}")
-    if event.left_s is not None and event.done < event.total:
+    if event.left_s and event.done < event.total:
         span = " to ".join(duration_text(seconds * 1000) for seconds in event.left_range_s or ())
         parts.append(f"about {duration_text(int(event.left_s * 1000))} left{f' ({span})' if span else ''}")
     if event.stuck:
