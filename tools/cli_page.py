@@ -22,7 +22,7 @@ from logctl.admin.command_nesting import PARENTS, nested, unnested
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.completion.complete import TREE
 from logctl.cli.help_screens import split_help
-from logctl.cli.known_words import KNOWN_WORDS, DryRunUnless
+from logctl.cli.known_words import KNOWN_LINES, KNOWN_WORDS
 from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
 from tools import completion_tree, page_tables, settings_page
@@ -231,7 +231,7 @@ further names of an option after the preferred name. The following spellings wor
 _KNOWN_WORDS = """\
 ## Words of other tools
 
-Words of rpk, kafkactl and Apache Kafka's scripts work where they mean the same. Others, such as `acl delete`, exit with
+Words of rpk, kafkactl and Apache Kafka's scripts work where they mean the same. Others, such as `rebalance`, exit with
 2 and name logctl's command. As in kafkactl, `reset offset` is a dry run without `--execute`. Other defaults are
 logctl's: `consume` reads from the beginning, and stops at the end. `-b`, `-C` and `-X` may stand before the command.
 
@@ -340,10 +340,12 @@ def _known_words() -> str:
     """The section on the words of other tools that logctl accepts."""
     spellings: dict[str, list[str]] = {}
     for words, meaning in KNOWN_WORDS.items():
-        meaning = meaning.command if isinstance(meaning, DryRunUnless) else meaning
         if isinstance(meaning, str):
             command = words[:-1] if words[-1].startswith("-") else ()
             spellings.setdefault(" ".join([*command, meaning]), []).append(f"`{' '.join(words[len(command) :])}`")
+    for pattern, line in KNOWN_LINES.items():
+        parts = (part.split("|")[-1 if part[0] == "-" else 0] for part in pattern.split() if part[0] != "!")
+        spellings.setdefault(line, []).append(f"`{' '.join(parts)}`")
     rows = "".join(f"| `{meaning}` | {', '.join(words)} |\n" for meaning, words in sorted(spellings.items()))
     return f"{_KNOWN_WORDS}| logctl | Also accepted |\n| --- | --- |\n{rows}"
 

@@ -24,31 +24,31 @@ class Unneeded(NamedTuple):
 
 
 class ByValue(NamedTuple):
-    """The option's value decides. `cases`: a regular expression -> the new words, with its groups."""
+    """The option's value decides. `cases`: a regular expression -> the new words, with its groups. `separator`: the
+    value is a list, and each of its entries needs a case."""
 
     cases: dict[str, str]
     otherwise: str | Advice | None = None
+    separator: str = ""
 
 
-class DryRunUnless(NamedTuple):
-    """The other tool's command is a dry run without one of these options."""
-
-    command: str
-    options: tuple[str, ...]
-
-
-Meaning = str | Advice | Unneeded | ByValue | DryRunUnless
+Meaning = str | Advice | Unneeded | ByValue
 
 
 def _use(*commands: str) -> Advice:
     return Advice("use " + ", or ".join(f"`logctl {command}`" for command in commands))
 
 
+def _each(option: str, entry: str = r"[^-].*") -> ByValue:
+    """Return the row of an option whose value is a list with commas."""
+    return ByValue({entry: rf"{option} \g<0>"}, option, ",")
+
+
 _BROKERS: Final = "use --bootstrap-server HOST:PORT instead"
+_RESET_OFFSET: Final = "reset consumer-group-offset|cgo|offset|offsets"
 _BY_TOPIC: Final = _use("reassign plan --topic TOPIC --to-brokers LIST")
 _HEADER: Final = ByValue({r"([^:=]+):(.*)": r"--header \1=\2"})
 _TRIM: Final = _use("topic trim TOPIC:PARTITION --before-offset OFFSET")
-_REVOKE: Final = _use("acl revoke")
 
 _ROWS: Final[dict[str, Meaning]] = {
     # Nouns.
@@ -88,10 +88,13 @@ _ROWS: Final[dict[str, Meaning]] = {
     # Topics and records.
     "consume": "record consume",
     "consume -b": ByValue({r"([^-].*:\d+)": r"-b \1"}, "--from-beginning"),
+    "consume -p|--partitions": _each("--partition"),
     "produce": "record produce",
     "produce -H|--header": _HEADER,
     "produce --null-value": ByValue({r"([^-].*)": r"--null-value \1"}, "--value= --null-value="),
     "topic consume": "record consume",
+    "topic consume -p|--partitions": _each("--partition"),
+    "topic consume -n|--num": ByValue({"0": ""}),
     "topic consume -o|--offset": ByValue(
         {
             r"(json|yaml|csv|raw|value)": r"--output \1",
@@ -104,7 +107,11 @@ _ROWS: Final[dict[str, Meaning]] = {
         Advice("give the range with --from POSITION and --to POSITION: beginning, end, an offset or a time"),
     ),
     "topic consume -f|--format": ByValue(
-        {r"((?:[^%]|%[tpok](?!\{))*)%v([^%{]*)": r"--format \1%s\2", r"json": "--output json"},
+        {
+            r"((?:[^%]|%[tpok](?!\{))*)%v([^%{]*)": r"--format \1%s\2",
+            r"json": "--output json",
+            r"(.*%.*)": r"--format \1",
+        },
     ),
     "topic produce": "record produce",
     "topic produce -H|--header": _HEADER,
@@ -133,7 +140,6 @@ _ROWS: Final[dict[str, Meaning]] = {
     "topic add-partitions -n|--num|--limit": Advice("give the new total: `logctl topic alter TOPIC --partitions N`"),
     "topic|group delete -r|--regex": Advice("use --matching, which takes a shell pattern such as 'test-*'"),
     "topic list -i|--internal": Unneeded(takes_value=False),
-    "topic list -d|--detailed": _use("partition list"),
     "topic describe -p|--print-partitions|-s|--print-summary": Unneeded(takes_value=False),
     "topic describe -a|-c|--print-all|--print-configs|--all-configs": _use("config list --topic TOPIC --all"),
     "topic describe --partition-size-limit-per-response": Unneeded(takes_value=True),
@@ -149,7 +155,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "record consume --print-headers": "--print headers",
     "record consume --print-partitions": "--print partition",
     "record consume --print-all": "--print partition,offset,timestamp,headers,key",
-    "record consume --filter-key": "--key",
+    "record consume --filter-key": ByValue({r"([^{]+)": r"--key \1"}, Advice("use --key-regex REGEX")),
     "record consume --filter-header": "--header",
     "record consume --filter-value": Advice("use --search TEXT or --grep REGEX"),
     "record consume --key-encoding": "--key-format",
@@ -167,12 +173,14 @@ _ROWS: Final[dict[str, Meaning]] = {
     "|--retry-backoff-ms|--request-timeout-ms|--max-block-ms|--metadata-expiry-ms|--socket-buffer-size": Unneeded(True),
     # Groups.
     "group seek": "group reset",
-    "group reset-offsets": DryRunUnless("group reset", ("--execute", "--yes", "-y")),
+    "group seek --to-file": Advice("use --from-file FILE, with lines of topic,partition,offset"),
+    "group reset-offsets": _use("group reset"),
     "group offset-delete": "group delete-offsets",
     "group offsets": "group lag",
     "group lag|describe|members --all": "--all-groups",
     "group list -s|--states": "--state",
-    "group reset|delete-offsets|lag -t|--topics": "--topic",
+    "group reset|delete-offsets|lag -t": "--topic",
+    "group reset|delete-offsets|clone-offsets|lag --topics": _each("--topic", r"[^-:][^:]*"),
     "group reset|delete-offsets -p|--partition": Advice("name partitions with --topic TOPIC:PARTITION"),
     "group reset -e": "--execute",
     "group reset --offset": "--to-offset",
@@ -183,13 +191,16 @@ _ROWS: Final[dict[str, Meaning]] = {
         Advice("use --to-earliest, --to-latest, --to-offset OFFSET or --to-datetime TIME"),
     ),
     "group reset --to-group": _use("group clone-offsets FROM TO"),
-    "group list|describe -t|--topic": _use("group lag --topic TOPIC"),
-    "group list|describe -l|--only-with-lag|--print-lag-per-topic|-c|--print-commits": _use("group lag"),
-    "group describe -m|--members|--print-members": _use("group members GROUP"),
-    "group describe -s|--print-summary": _use("group lag GROUP --summary"),
+    "group describe -m|--print-members|-c|--print-commits|--offsets": _use("group members", "group lag"),
     # ACLs, quotas and users.
     "acl add|create": "acl grant",
-    "acl delete|remove|rm": _REVOKE,
+    "acl delete|remove": "acl revoke",
+    "acl rm": _use("acl revoke"),
+    **{f"acl create|delete {name}": _each(name) for name in ("--topic", "--group", "--operation", "--allow-host")},
+    **{
+        f"acl create|delete {name}": ByValue({r"(?:User:)?([^-:=][^:=]*)": rf"{name} User:\1"}, separator=",")
+        for name in ("--allow-principal", "--deny-principal")
+    },
     "acl describe": "acl list",
     "acl allow|deny": _use("acl grant --principal User:NAME", "acl grant --deny-principal User:NAME"),
     "acl grant|revoke|list|explain -p": "--principal",
@@ -203,7 +214,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "quota alter|add|create": "quota set",
     "quota set --add": "--add-config",
     "quota set --delete|--delete-config": _use("quota unset LIMIT"),
-    "quota set|unset|list|describe --name": ByValue({r"(user|client-id|ip)=(.+)": r"--\1 \2"}),
+    "quota set|unset|list|describe --name": ByValue({r"(user|client-id|ip)=(.+)": r"--\1 \2"}, separator=","),
     "quota set|unset|list|describe --default": ByValue({r"(user|client|ip)(-id)?": r"--\1-defaults"}),
     "user update": "user alter",
     "user describe": "user list",
@@ -218,12 +229,15 @@ _ROWS: Final[dict[str, Meaning]] = {
     "cluster brokers|nodes list": "node list",
     "cluster brokers|nodes": _use("node list", "node decommission NODE"),
     "cluster maintenance": _use("node demote NODE", "node drain NODE"),
-    "cluster config": _use("config list --broker-defaults", "config set --broker-defaults NAME=VALUE"),
+    "cluster config get": "config get --entity-type brokers",
+    "cluster config": _use("config list --broker BROKER --all", "config set --broker-defaults NAME=VALUE"),
     "cluster loggers": _use("config list --broker-logger BROKER"),
     "cluster self-test": _use("record perf"),
     "cluster partitions list": "partition list",
     "cluster partitions move-status": "reassign status",
     "cluster partitions move-cancel": _use("reassign cancel"),
+    "logdir describe --topics": _each("--topic"),
+    "logdir describe --aggregate-into|--sort-by-size": _use("topic size TOPIC --by-broker"),
     "cluster partitions transfer-leadership": _use("partition transfer-leader"),
     "cluster partitions unsafe-recover": _use("partition elect --unclean"),
     "cluster partitions": _use("reassign plan", "partition list"),
@@ -242,8 +256,13 @@ _ROWS: Final[dict[str, Meaning]] = {
     "generate": _use("metrics setup", "completion"),
     # Ansible.
     "playbook run|resume|rollback --diff": "--verbose",
-    "playbook run|plan -e|--extra-vars": "--parameter",
-    "playbook run --syntax-check": _use("playbook lint FILE"),
+    "playbook run|plan -e|--extra-vars": ByValue(
+        {r"[\w-]+=[^'\"]*": r"--parameter \g<0>"}, Advice("give each value with --parameter NAME=VALUE"), " "
+    ),
+    "playbook run|plan -t|--tags|--skip-tags|--start-at-task|-l|--limit": Advice(
+        "a playbook runs all of its steps; give a step a condition `when`, and choose with a parameter"
+    ),
+    "playbook run|plan -i|--inventory": Advice("the inventory belongs to a context: use --context NAME"),
     # Contexts.
     "profile list": "context list",
     "profile use": "context use",
@@ -275,10 +294,10 @@ _ROWS: Final[dict[str, Meaning]] = {
     "alter|edit broker": _use("config set --broker BROKER NAME=VALUE"),
     "alter|edit partition": _use("reassign move TOPIC:PARTITION --to BROKERS"),
     "clone consumer-group|cg": "group clone-offsets",
-    "delete acl|access-control-list": _REVOKE,
+    "delete acl|access-control-list": _use("acl revoke"),
     "delete records": _TRIM,
     "delete consumer-group-offset|cgo|offset": "group delete-offsets",
-    "reset consumer-group-offset|cgo|offset|offsets": DryRunUnless("group reset", ("--execute", "-e", "--yes", "-y")),
+    _RESET_OFFSET: _use("group reset"),
     # Options of every command that has the replacement.
     "--producer-property|--consumer-property": "--command-property",
     "--producer.config|--consumer.config|--admin.config": "--command-config",
@@ -299,6 +318,36 @@ KNOWN_WORDS: Final[dict[tuple[str, ...], Meaning]] = {
 }
 """The words of a command, or a command and one of its options -> the meaning. A nested command is named without its
 parent: `connect list`. The row of an option after a borrowed command outranks logctl's option of that name."""
+
+KNOWN_LINES: Final = {
+    "topic describe TOPIC -c|--print-configs|--all-configs": "config list --topic TOPIC --all",
+    "topic list|ls -d|--detailed": "partition list",
+    "topic trim TOPIC -p|--partition|--partitions=NUMBERS": "topic trim TOPIC:NUMBERS",
+    "group list|ls -t|--topic=TOPIC": "group lag --summary --topic TOPIC",
+    "group describe GROUP -t|--topic=TOPIC": "group lag GROUP --topic TOPIC",
+    "group describe GROUP -s|--print-summary": "group lag GROUP --summary",
+    "group describe GROUP -l|--only-with-lag": "group lag GROUP --filter lag>0",
+    "group describe GROUP -c|--print-commits|--offsets|-t|--print-lag-per-topic": "group lag GROUP",
+    "group describe GROUP -m|--members|--print-members": "group members GROUP",
+    "group seek GROUP --to-group=SOURCE": "group clone-offsets SOURCE GROUP",
+    "group seek GROUP --to=POSITION !-t|--topic|--topics": "group reset GROUP --to POSITION --all-topics",
+    f"{_RESET_OFFSET} GROUP -e|--execute": "group reset GROUP --execute",
+    f"{_RESET_OFFSET} GROUP !-y|--yes": "group reset GROUP --dry-run",
+    **{
+        f"group {verb} GROUP -t|--topic=TOPIC -p|--partition=NUMBERS": f"group {verb} GROUP --topic TOPIC:NUMBERS"
+        for verb in ("reset", "delete-offsets")
+    },
+    "acl grant -p|--principal=NAME --deny": "acl grant --deny-principal NAME",
+    "quota alter --delete=LIMIT": "quota unset LIMIT",
+    "cluster config set NAME VALUE": "config set --broker-defaults NAME=VALUE",
+    "alter broker ID -c|--config=SETTING !-v": "config set --broker ID SETTING",
+    "alter partition TOPIC NUMBER -r|--replicas=BROKERS !-v": "reassign move TOPIC:NUMBER --to BROKERS",
+    "node describe ID -a|--all-configs": "config list --broker ID --all",
+    "playbook run FILE --syntax-check": "playbook lint FILE",
+    "playbook run FILE --list-tasks": "playbook show FILE",
+}
+"""Command lines whose values change places, or whose option selects another command. Words in capitals stand for
+values, and an option after '!' must be absent. A line's other options stay."""
 
 SYNONYMS: Final = {
     "delete": ("rm", "remove", "del", "drop", "destroy"),

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import takewhile, zip_longest
+from itertools import chain, islice, takewhile, zip_longest
 from typing import Any, Final
 
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import locate, tree
-from logctl.cli.known_words import KNOWN_WORDS, SYNONYMS, Advice, ByValue, DryRunUnless, Meaning, Unneeded
+from logctl.cli.known_words import KNOWN_LINES, KNOWN_WORDS, SYNONYMS, Advice, ByValue, Meaning, Unneeded
 from logctl.common.errors import UsageError
 
 _UNKNOWN: Final = re.compile(r"(No such command '(.*?)'\.)")
@@ -28,8 +28,10 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
     typed_path = context.command_path if context else " ".join(["logctl", *locate(tree(), arguments).path])
     path, words = unnested(typed_path.split()[1:]), unnested(arguments)
     sentence, hint = error.format_message(), ""
+    if replaced := _with_own_line(words):
+        return replaced
     if unknown := _UNKNOWN.match(sentence):
-        if (replaced := _with_own_command(words, len(path), unknown[1])) is not None:
+        if (replaced := _with_own_command(words, len(path))) is not None:
             return replaced
         if replaced := _with_reading_verb(path, words[len(path) :]):
             return replaced
@@ -49,7 +51,38 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
 # -- commands ----------------------------------------------------------------------------------------------------------
 
 
-def _with_own_command(words: list[str], known_count: int, sentence: str) -> list[str] | None:
+def _with_own_line(words: list[str]) -> list[str] | None:
+    """Return the words after applying the first of the known lines that fits; None without such a line."""
+    if words[:1] == ["playbook"] and "".join(words[1:2]).endswith((".yml", ".yaml")):
+        return ["playbook", "run", *words[1:]]
+    return next(filter(None, (_rewritten(words, *line) for line in KNOWN_LINES.items())), None)
+
+
+def _rewritten(words: list[str], pattern: str, template: str) -> list[str] | None:
+    """Return the words as the template has them; None unless they have exactly the pattern's leading words, and each
+    of its options once."""
+    leading = list(takewhile(lambda word: word[:1] != "-", words))
+    slots = [part for part in pattern.split() if part[0] not in "-!"]
+    values, rest = dict(zip(slots, leading, strict=False)), words[len(leading) :]
+    if len(slots) != len(leading) or not all(
+        slot.isupper() or word in slot.split("|") for slot, word in values.items()
+    ):
+        return None
+    for part in pattern.split()[len(slots) :]:
+        names, _, slot = part.removeprefix("!").partition("=")
+        places = [place for place, word in enumerate(rest) if _option_name(word) in names.split("|")]
+        if len(places) != (part[0] != "!"):
+            return None
+        for place in places:
+            values[slot] = _attached(rest.pop(place))
+            if slot and not values[slot] and rest[place:] and rest[place][:1] != "-":
+                values[slot] = rest.pop(place)
+            if bool(slot) != bool(values[slot]):
+                return None
+    return [*(re.sub("[A-Z]+", lambda name: values[name[0]], part) for part in template.split()), *rest]
+
+
+def _with_own_command(words: list[str], known_count: int) -> list[str] | None:
     """Return the words after applying the longest row that covers the first unknown word; None without such a row."""
     if words[known_count : known_count + 1] == ["help"]:
         return [*words[:known_count], *takewhile(lambda word: word[:1] != "-", words[known_count + 1 :]), "--help"]
@@ -57,9 +90,7 @@ def _with_own_command(words: list[str], known_count: int, sentence: str) -> list
     for length in range(len(command), known_count, -1):
         meaning = KNOWN_WORDS.get(command[:length])
         if isinstance(meaning, Advice):
-            raise UsageError(sentence, meaning.hint)
-        if isinstance(meaning, DryRunUnless):
-            meaning = meaning.command + " --dry-run" * set(words).isdisjoint(meaning.options)
+            raise UsageError(f"No such command {' '.join(command[known_count:length])!r}.", meaning.hint)
         if isinstance(meaning, str):
             options = locate(tree(), meaning.split()).command.get("options", {})
             own = {name: option["value"] is not None for name, option in options.items()}
@@ -88,7 +119,7 @@ def _with_command_first(path: list[str], words: list[str]) -> list[str]:
     if not words[count:] or words[count].startswith("-"):
         return []
     length = len(unnested(locate(tree(), command).path))
-    if replaced := _with_own_command(command, length, f"No such command {words[count]!r}."):
+    if replaced := _with_own_line(command) or _with_own_command(command, length):
         return [*options, *replaced]
     command, length = unnested(command), max(length, len(path) + 1)
     return [*command[:length], *options, *command[length:]]
@@ -100,8 +131,6 @@ def _meant(path: list[str], words: list[str]) -> str:
     script = words[0].removesuffix(".sh")
     if not path and script.startswith("kafka-"):
         return f"run Apache Kafka's scripts with `logctl apache {script}`"
-    if path == ["playbook"] and words[0].endswith((".yml", ".yaml")):
-        return "write `logctl playbook run` before the file"
     verbs = {words[0], *(verb for verb, others in SYNONYMS.items() if words[0] in others)}
     commands = [command for command in _commands_below(root, ()) if command[-1] in verbs]
     if path:
@@ -128,8 +157,6 @@ def _for_option_of_group(path: list[str], words: list[str]) -> str:
         meaning = KNOWN_WORDS.get((*path, verb))
         if isinstance(meaning, Advice):
             return meaning.hint
-        if isinstance(meaning, DryRunUnless):
-            meaning = meaning.command
         if isinstance(meaning, str) and path:
             return f"did you mean `logctl {meaning}`?"
         if verb in locate(tree(), path).command.get("commands", {}) and path:
@@ -179,10 +206,11 @@ def _replacement(word: str, meaning: Meaning | None, following: deque[str], own:
     is_bare = word == _option_name(word)
     if isinstance(meaning, ByValue):
         value = next(iter(following), "") if is_bare else _attached(word)
-        for pattern, template in meaning.cases.items():
-            if match := re.fullmatch(pattern, value, re.DOTALL):
-                _taken(following, is_bare)
-                return [match.expand(part) for part in template.split()]
+        entries = value.split(meaning.separator) if meaning.separator else [value]
+        found = [words for entry in entries for words in islice(_cases_of(meaning, entry), 1)]
+        if len(found) == len(entries):
+            _taken(following, is_bare)
+            return list(chain(*found))
         meaning = meaning.otherwise
     if isinstance(meaning, Advice):
         raise UsageError(f"No such option: {_option_name(word)}", meaning.hint)
@@ -194,6 +222,12 @@ def _replacement(word: str, meaning: Meaning | None, following: deque[str], own:
     if is_bare:
         return [*meaning.split(), *_taken(following, own.get(meaning, False))]
     return [f"{meaning.split()[0]}={_attached(word)}"]
+
+
+def _cases_of(row: ByValue, value: str) -> Iterator[list[str]]:
+    for pattern, template in row.cases.items():
+        if match := re.fullmatch(pattern, value, re.DOTALL):
+            yield [match.expand(part) for part in template.split()]
 
 
 def _attached(word: str) -> str:

@@ -1,4 +1,4 @@
-"""The tables that differ on a terminal."""
+"""The tables that differ on a terminal, and everyday command lines of other tools."""
 
 from contextlib import closing
 from functools import partial
@@ -100,3 +100,21 @@ def test_settings_have_units_and_an_empty_search_has_a_sentence(logctl, name):
     assert "(1 d)" not in logctl("config", "list", "--topic", name).out
     assert on_terminal(logctl, f"config get --topic {name} retention.ms").out == "86400000\n"
     assert on_terminal(logctl, f"txn find-hanging {name}")[1:] == ("", "no hanging transaction was found\n")
+
+
+def test_another_spelling_of_an_option_replaces_its_default(tmp_path):
+    with running_node(tmp_path / "node", AUTHORIZER) as node:
+        logctl = partial(run_in_process, bootstrap=node.address)
+        rule = (
+            "--allow-principal",
+            "ann",
+            "--topic",
+            "a,b",
+            "--operation",
+            "read",
+            "--resource-pattern-type",
+            "prefixed",
+        )
+        for verb, count in (("create", 2), ("delete", 0)):
+            assert logctl("acl", verb, *rule, "-y").code == 0
+            assert len(rows(logctl("acl", "list", "--pattern", "prefixed", "--no-headers"))) == count

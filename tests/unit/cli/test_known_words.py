@@ -14,7 +14,7 @@ from typer.core import TyperCommand
 from logctl import __version__
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import answer
-from logctl.cli.known_words import KNOWN_WORDS, Advice, ByValue, DryRunUnless
+from logctl.cli.known_words import KNOWN_LINES, KNOWN_WORDS, Advice, ByValue
 from logctl.cli.main import main
 
 Parse = Callable[[str], tuple[list[str], dict[str, Any]]]
@@ -60,6 +60,19 @@ def parse(calls: list[Any]) -> Parse:
         ("create topic t -p 3 -v", "topic create t --partitions 3 --dry-run"),
         ("create acl -t t -o read -p User:a --allow", "acl grant --topic t --operation read --principal User:a"),
         ("cluster quotas alter --add a=1 --name client-id=c", "quota set --add-config a=1 --client-id c"),
+        ("playbook a.yml -e 'a=1 b=2' --check", "playbook run a.yml -p a=1 -p b=2 --dry-run"),
+        ("playbook a.yml --syntax-check", "playbook lint a.yml"),
+        ("quota alter --delete a --name user=u,client-id=c", "quota unset a --user u --client-id c"),
+        ("acl delete --group a,b --allow-principal u", "acl revoke --group a --group b --allow-principal User:u"),
+        ("acl create --allow-principal User:CN=a,O=b", "acl grant --allow-principal User:CN=a,O=b"),
+        ("create acl --deny -p User:a -t t", "acl grant --deny-principal User:a --topic t"),
+        ("topic consume t -p 0,1 -n 0", "record consume t -p 0 -p 1"),
+        ("group seek g --to start", "group reset g --to-earliest --all-topics"),
+        ("group seek g --to-group=h --topics a,b", "group clone-offsets h g --topic a --topic b"),
+        ("-C c reset offset g -t t -p 1 --offset 3", "group reset g --topic t:1 --to-offset 3 --dry-run -C c"),
+        ("topic trim-prefix t -o 5 -p 0,1", "topic trim t:0,1 --before-offset 5"),
+        ("alter partition T 0 -r 2,3", "reassign move T:0 --to 2,3"),
+        ("describe cg g -l", "group lag g --filter lag>0"),
         ("cluster health -e", "cluster health --wait"),
         ("sql query show q", "sql query describe q"),
         ("show cg g", "group describe g"),
@@ -105,14 +118,16 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
 @pytest.mark.parametrize(
     ("given", "named"),
     [
+        ("alter partition t 0 -r 2,3 -v", "No such command 'alter partition'"),
+        ("reset offset g -t t --oldest -y", "`logctl group reset`"),
+        ("reset offset g -t a -t b -p 1 --oldest -e", "TOPIC:PARTITION"),
+        ("playbook run p -e 'a=two words'", "--parameter"),
         ("-b a:1", "options follow the command"),
         ("-o json topic list", "options follow the command"),
-        ("playbook site.yml --check", "`logctl playbook run`"),
         ("group seek g --to yesterday", "--to-datetime"),
         ("topic rm t", "`logctl topic delete`?"),
         ("topic compact t", "`logctl compact trigger"),
         ("topic reassign t", "`logctl reassign plan --topic"),
-        ("acl delete --topic t", "`logctl acl revoke`"),
         ("quota delete", "`logctl quota unset"),
         ("connect list", "`logctl connector list`"),
         ("service connect list", "`logctl connector list`"),
@@ -123,7 +138,6 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("topic produce t --format %k", "--key-separator"),
         ("topic delete -r a.*", "--matching"),
         ("topic add-partitions t -n 2", "--partitions N"),
-        ("acl create --deny -p User:a -t t", "--deny-principal"),
         ("topic --bootstrap-server a:1 --list", "`logctl topic list`"),
         ("acl --remove", "`logctl acl revoke`"),
         ("kafka-topics.sh --list", "`logctl apache kafka-topics`"),
@@ -166,13 +180,12 @@ def suggestions(words: tuple[str, ...], meaning: Any) -> list[str]:
         case ByValue(cases, otherwise):
             lines = [f"{command} {line}".replace(r"--\1", "--user") for line in cases.values()]
             return [*lines, *suggestions(words, otherwise)]
-        case DryRunUnless():
-            return [f"{meaning.command} --dry-run"]
     return [f"{command} {meaning}"] if isinstance(meaning, str) and not words[0].startswith("-") else []
 
 
 def test_every_row_names_commands_and_options_that_exist() -> None:
     lines = {line for words, meaning in KNOWN_WORDS.items() for line in suggestions(words, meaning)}
+    lines |= {line.replace("--to POSITION", "--to-latest") for line in KNOWN_LINES.values()}
     assert {line: fault for line in lines if (fault := suggestion_fault(line.split()))} == {}
 
 
