@@ -105,10 +105,12 @@ class CompactionStatus(NamedTuple):
 # ---- looking ----
 
 
-def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> CompactionStatus:
+def compaction_status(
+    cluster: Cluster, topics: Sequence[str], deadline: Deadline, *, only_reported: bool = False
+) -> CompactionStatus:
     """Return the compaction state of the replicas of these topics, or of all compacted topics if none is named. Raises
     OperationFailed for a topic that does not exist, or is not compacted. A shell pattern selects among the compacted
-    topics."""
+    topics. `only_reported`: on logctl nodes, leave out the partitions without a leader."""
     if topics and not (topics := _selected(cluster, topics, deadline)):
         return CompactionStatus([], {}, is_exact=True)
     names = _existing(cluster, topics, deadline)
@@ -117,7 +119,8 @@ def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadlin
         for name in denied_topics(cluster, topics, deadline) if topics else ():
             status.failures[name] = refusal(f"cannot describe topic {name}", errors.TOPIC_AUTHORIZATION_FAILED)
         omitted = set(TEAM_TOPICS).difference(names)
-        return status._replace(replicas=[replica for replica in status.replicas if replica.place[0] not in omitted])
+        reported = sorted([*status.replicas, *_leaderless(cluster, () if only_reported else names, deadline)])
+        return status._replace(replicas=[replica for replica in reported if replica.place[0] not in omitted])
     compacted, failures = _compacted(cluster, names, deadline)
     _refuse_others(topics, compacted, failures)
     places = [place for place in cluster.leaders if place[0] in compacted]
@@ -130,6 +133,14 @@ def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadlin
         limit = None if ratio is None or ratio.value is None else float(ratio.value)
         replicas.append(CompactedReplica(place, leader, True, state, sizes.get(place), min_dirty_ratio=limit))
     return CompactionStatus(replicas, failures, is_exact=False)
+
+
+def _leaderless(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> list[CompactedReplica]:
+    """Return the compacted partitions of these topics that have no leader to report them."""
+    places = [place for place, leader in cluster.leaders.items() if leader.node_id < 0]
+    topics = sorted({topic for topic, _ in places}.intersection(names))
+    compacted = _compacted(cluster, topics, deadline)[0] if topics else {}
+    return [CompactedReplica(place, -1, True, "no leader", None) for place in places if place[0] in compacted]
 
 
 def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:

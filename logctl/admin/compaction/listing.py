@@ -102,8 +102,7 @@ def by_topic(view: View, leaders: Mapping[tuple[str, int], int]) -> View:
         replicas.setdefault(row["topic"], []).append(row)
     for place in leaders.keys() - {(row["topic"], row["partition"]) for row in view.items}:
         if place[0] in replicas:
-            state = "no leader" if leaders[place] < 0 else "unknown"
-            replicas[place[0]].append(compaction_row(CompactedReplica(place, leaders[place], True, state, None)))
+            replicas[place[0]].append(compaction_row(CompactedReplica(place, leaders[place], True, "unknown", None)))
     names = sorted(replicas, key=lambda name: (name.startswith("_"), name))
     topics = [_topic_row(name, replicas[name], leaders) for name in names]
     failure = plain("FAILURE", "failure", prose=True, wide=not any(topic["failure"] for topic in topics))

@@ -455,7 +455,7 @@ def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) ->
         return view
     from logctl.admin.compaction.compaction import compaction_status
 
-    found = compaction_status(cluster, (), deadline)
+    found = compaction_status(cluster, (), deadline, only_reported=True)
     for broker in view.brokers.keys() - view.unreachable:
         if (error := found.failures.get(f"broker {broker}")) and not isinstance(error, NotOffered):
             raise error

@@ -7,6 +7,7 @@ from logctl.admin.compaction.listing import LISTED, by_topic, compaction_row
 def test_a_failed_follower_adds_no_bytes_and_a_partial_sum_is_unknown():
     replicas = [
         CompactedReplica(("__internal", 0), 1, True, "clean", 5),
+        CompactedReplica(("__internal", 1), -1, True, "no leader", None),
         CompactedReplica(("prices", 0), 1, True, "due", 70),
         CompactedReplica(("prices", 0), 2, False, "failed", 90, failure="damaged"),
     ]

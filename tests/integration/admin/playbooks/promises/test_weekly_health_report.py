@@ -17,6 +17,7 @@ def test_the_report_has_groups_brokers_and_topics(untidy):
 
 def test_a_dead_broker_gets_one_line_and_fails_the_run_on_request(new_untidy):
     cluster = new_untidy()
+    cluster.create_topic("lonely", [[3]], {"cleanup.policy": "compact"})
     cluster.stop(3)
     cluster.await_fenced(3)
     cluster.settle()
@@ -25,5 +26,6 @@ def test_a_dead_broker_gets_one_line_and_fails_the_run_on_request(new_untidy):
         faults = [line for line in report.splitlines() if line.startswith(("critical: ", "warning: "))]
         [fault] = [line for line in faults if ": group " not in line and "volume" not in line]
         assert (fault.startswith("critical: broker 3: "), "Broker 2: " in report) == (True, True)
+    assert "no leader" in cluster.run("compact", "status", "lonely").out
     cluster.play("compact-now", compacted="prices", close_segments="true")  # only another topic has no leader
     assert len(cluster.records("prices")) == 200
