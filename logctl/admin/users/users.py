@@ -223,7 +223,7 @@ class AlterUser(NamedTuple):
         if fresh:
             arguments = DeleteUserArguments(name=self.name, mechanisms=mechanisms)
             undo = Undo(delete.name, f"delete the {mechanisms[0]} password of user {self.name}", arguments)
-        elif kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
+        if kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
             warnings += (f"the old password for {kept} stays valid until it is deleted or replaced",)
         article = "a" if fresh else "a new"
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
