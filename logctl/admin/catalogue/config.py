@@ -133,14 +133,17 @@ def get(
     **selection: Any,
 ) -> View:
     """Show the effective value of settings; for a single setting, print only the value."""
-    found, failures = _described(session, _selected(**selection))
+    from logctl.client.admin.configs import ALL_BROKERS
+
+    named = _selected(**selection)
+    found, failures = _described(session, named)
     items = []
     for entity, configs in found.items():
         known = {config.name: config for config in configs}
         for name in dict.fromkeys(names):
             if name in known:
                 items.append(setting_item(entity, known[name]))
-            else:
+            elif entity != ALL_BROKERS or named.every is None:  # the common defaults have only what was set there
                 failures[f"{entity}: {name}"] = _unknown(entity, name, known)
     if not items and failures:
         raise next(iter(failures.values()))
