@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.expiry_listing import expiry_clauses
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, UnknownGroup
@@ -21,6 +22,7 @@ from logctl.admin.listings.columns import DETAIL, Column, count
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.wording import counted
+from logctl.client.admin.cluster import denied_topics
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
@@ -113,10 +115,14 @@ def _read_lags(
         return {}, []
     try:
         with collector_paused(), one_reading(session.cluster):
-            groups, failures, _ = sample(session.deadline.at_most(session.timeout_s * _TIMEOUT_SHARE))
+            deadline = session.deadline.at_most(session.timeout_s * _TIMEOUT_SHARE)
+            hides_topics = denied_topics(session.cluster, [PROBE], deadline)
+            groups, failures, _ = sample(deadline)
     except LogctlError as error:
         return {}, [f"warning: the lag could not be read: {error.message}"]
     new = [error for name, error in failures.items() if name not in view.errors and not isinstance(error, UnknownGroup)]
     more = f" (and {counted(len(new) - 1, 'more error')}, which `logctl group lag` lists)" if new[1:] else ""
     warnings = [f"warning: the lag is partly unknown: {new[0].message}{more}"] if new else []
+    if hides_topics and not warnings:
+        warnings = ["the lag covers only the topics that this user may describe"]
     return {lag.group.name: lag for lag in groups}, warnings

@@ -35,6 +35,12 @@ def test_replacing_the_password_of_one_mechanism_warns_of_the_other(node: ScramN
     assert [node.admits("bob", "old", mechanism) for mechanism in BOTH] == [False, True]
 
 
+def test_adding_a_mechanism_warns_of_the_old_password(node: ScramNode) -> None:
+    node.logctl("user", "create", "carol", "--mechanism", BOTH[1], *PASSWORD, P="old")
+    done = node.logctl("user", "alter", "carol", "--mechanism", BOTH[0], *PASSWORD, P="new")
+    assert "the old password for SCRAM-SHA-512 stays valid" in done.err
+
+
 def test_a_new_user_gets_the_mechanism_that_the_cluster_has_enabled(tmp_path: Path) -> None:
     state = tmp_path / "state.yaml"
     state.write_text("{owner: ops, users: [{name: bob, password: 'env:P'}]}")

@@ -118,3 +118,16 @@ def test_another_spelling_of_an_option_replaces_its_default(tmp_path):
         for verb, count in (("create", 2), ("delete", 0)):
             assert logctl("acl", verb, *rule, "-y").code == 0
             assert len(rows(logctl("acl", "list", "--pattern", "prefixed", "--no-headers"))) == count
+
+
+def test_the_lag_of_a_user_with_hidden_topics_is_called_a_part(tmp_path):
+    with running_node(tmp_path / "node", AUTHORIZER) as node:
+        logctl = partial(run_in_process, bootstrap=node.address)
+        make_groups(logctl, node.address, "shop")
+        assert on_terminal(logctl, "group list").err == ""
+        assert logctl("acl", "grant", "--principal", "User:ann", "--topic", "*", "--operation", "read", "-y").code == 0
+        assert "only the topics that this user may describe" in on_terminal(logctl, "group list").err
+
+
+def test_a_setting_of_all_brokers_needs_no_common_default(logctl):
+    assert on_terminal(logctl, "cluster config get num.io.threads").out == "8\n"
