@@ -46,6 +46,8 @@ def _each(option: str, entry: str = r"[^-].*") -> ByValue:
 
 _BROKERS: Final = "use --bootstrap-server HOST:PORT instead"
 _RESET_OFFSET: Final = "reset consumer-group-offset|cgo|offset|offsets"
+_ACL_LISTS: Final = ("--topic", "--group", "--transactional-id", "--operation", "--allow-host", "--deny-host")
+_LIMITS: Final = ("producer-byte-rate", "consumer-byte-rate", "request-percentage", "controller-mutation-rate")
 _BY_TOPIC: Final = _use("reassign plan --topic TOPIC --to-brokers LIST")
 _HEADER: Final = ByValue({r"([^:=]+):(.*)": r"--header \1=\2"})
 _TRIM: Final = _use("topic trim TOPIC:PARTITION --before-offset OFFSET")
@@ -128,7 +130,17 @@ _ROWS: Final[dict[str, Meaning]] = {
     "topic config|configs": _use("config list --topic TOPIC", "config set --topic TOPIC NAME=VALUE"),
     "topic offsets": "record offsets",
     "topic lag|consumers|groups": _use("group lag --topic TOPIC"),
-    "topic describe-storage": _use("topic size TOPIC", "tier status TOPIC"),
+    "topic describe-storage": "topic size",
+    "topic list -r|--regex": Advice(
+        "name the topics by a shell pattern such as 'ord*', or use `logctl topic list --filter re:REGEX`"
+    ),
+    "topic create --compact": "--config cleanup.policy=compact",
+    "topic create|alter --retention|--retention-ms": ByValue({r"(-?\w+)": r"--config retention.ms=\1"}),
+    "topic create|alter --rf|--replication": "--replication-factor",
+    "topic describe --under-replicated": "--under-replicated-partitions",
+    "compact run|start|now|force": "compact trigger",
+    "compact list|describe": "compact status",
+    "compaction": "compact",
     "topic analyze": _use("topic describe TOPIC", "dash topics"),
     "topic create|alter -p": "--partitions",
     "topic create|alter -r|--replicas": "--replication-factor",
@@ -141,7 +153,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "topic|group delete -r|--regex": Advice("use --matching, which takes a shell pattern such as 'test-*'"),
     "topic list -i|--internal": Unneeded(takes_value=False),
     "topic describe -p|--print-partitions|-s|--print-summary": Unneeded(takes_value=False),
-    "topic describe -a|-c|--print-all|--print-configs|--all-configs": _use("config list --topic TOPIC --all"),
+    "topic describe -a|--print-all": "--usage",
+    "topic describe -c|--print-configs|--all-configs": _use("config list --topic TOPIC --all"),
     "topic describe --partition-size-limit-per-response": Unneeded(takes_value=True),
     "record consume --num|--limit": "--max-messages",
     "record consume --partitions": "--partition",
@@ -156,12 +169,16 @@ _ROWS: Final[dict[str, Meaning]] = {
     "record consume --print-partitions": "--print partition",
     "record consume --print-all": "--print partition,offset,timestamp,headers,key",
     "record consume --filter-key": ByValue({r"([^{]+)": r"--key \1"}, Advice("use --key-regex REGEX")),
+    "record consume --meta-only": r"--format %t\t%p\t%o\t%D\t%k\n",
+    "record consume --pretty-print": "--output json",
     "record consume --filter-header": "--header",
     "record consume --filter-value": Advice("use --search TEXT or --grep REGEX"),
     "record consume --key-encoding": "--key-format",
     "record consume --value-encoding": "--value-format",
     "record consume --use-schema-registry": "--decode",
     "record consume -e|--exit|--skip-message-on-error": Unneeded(takes_value=False),
+    "record produce --key-encoding|--value-encoding": Advice("decode the data first, and give its bytes to --raw"),
+    "record produce -P": "--partitioner",
     "record produce -v": "--value",
     "record produce -f|--format|--file": ByValue(
         {r"%k([^%{]+)%v\\n": r"--key-separator \1", r"([^-%][^%]*)": r"\1"},
@@ -187,7 +204,12 @@ _ROWS: Final[dict[str, Meaning]] = {
     "group reset --oldest": "--to-earliest",
     "group reset --newest": "--to-latest",
     "group reset --to": ByValue(
-        {"start|earliest|beginning": "--to-earliest", "end|latest": "--to-latest", r"(\d{13})": r"--to-datetime @\1"},
+        {
+            "start|earliest|beginning": "--to-earliest",
+            "end|latest": "--to-latest",
+            r"(\d{13})": r"--to-datetime @\1",
+            r"(\d{10})": r"--to-datetime @\g<1>000",
+        },
         Advice("use --to-earliest, --to-latest, --to-offset OFFSET or --to-datetime TIME"),
     ),
     "group reset --to-group": _use("group clone-offsets FROM TO"),
@@ -196,11 +218,13 @@ _ROWS: Final[dict[str, Meaning]] = {
     "acl add|create": "acl grant",
     "acl delete|remove": "acl revoke",
     "acl rm": _use("acl revoke"),
-    **{f"acl create|delete {name}": _each(name) for name in ("--topic", "--group", "--operation", "--allow-host")},
+    **{f"acl create|delete {name}": _each(name) for name in _ACL_LISTS},
     **{
         f"acl create|delete {name}": ByValue({r"(?:User:)?([^-:=][^:=]*)": rf"{name} User:\1"}, separator=",")
         for name in ("--allow-principal", "--deny-principal")
     },
+    "acl check|test": "acl explain",
+    "acl grant|revoke|list|explain --user": ByValue({r"(?:User:)?([^-].*)": r"--principal User:\1"}),
     "acl describe": "acl list",
     "acl allow|deny": _use("acl grant --principal User:NAME", "acl grant --deny-principal User:NAME"),
     "acl grant|revoke|list|explain -p": "--principal",
@@ -210,8 +234,9 @@ _ROWS: Final[dict[str, Meaning]] = {
     "acl grant|revoke --deny": Advice("give the principal to --deny-principal"),
     "acl revoke -a|--allow": "--permission allow",
     "acl grant|revoke -d": Advice("use --deny-principal to deny, or --dry-run to preview"),
-    "quota delete|remove|rm": _use("quota unset LIMIT"),
+    "quota delete|remove|rm": "quota unset",
     "quota alter|add|create": "quota set",
+    **{f"quota set --{name}": ByValue({r"(\d.*)": rf"{name.replace('-', '_')}=\1"}) for name in _LIMITS},
     "quota set --add": "--add-config",
     "quota set --delete|--delete-config": _use("quota unset LIMIT"),
     "quota set|unset|list|describe --name": ByValue({r"(user|client-id|ip)=(.+)": r"--\1 \2"}, separator=","),
@@ -226,6 +251,8 @@ _ROWS: Final[dict[str, Meaning]] = {
     "reassign generate": _BY_TOPIC,
     "leader-election": _use("partition elect"),
     "cluster metadata|status|describe": "cluster info",
+    "cluster info --print-brokers|--print-cluster": Unneeded(takes_value=False),
+    "cluster brokers|nodes decommission": "node decommission",
     "cluster brokers|nodes list": "node list",
     "cluster brokers|nodes": _use("node list", "node decommission NODE"),
     "cluster maintenance": _use("node demote NODE", "node drain NODE"),
@@ -233,9 +260,14 @@ _ROWS: Final[dict[str, Meaning]] = {
     "cluster config": _use("config list --broker BROKER --all", "config set --broker-defaults NAME=VALUE"),
     "cluster loggers": _use("config list --broker-logger BROKER"),
     "cluster self-test": _use("record perf"),
+    "cluster partitions balance": "reassign execute --balance bytes",
+    "cluster partitions move": _use("reassign move TOPIC:PARTITION --to BROKERS"),
+    "reassign|partition move -r|--replicas": "--to",
+    "partition reassign": "reassign move",
+    "reassignment|reassignments": "reassign",
     "cluster partitions list": "partition list",
     "cluster partitions move-status": "reassign status",
-    "cluster partitions move-cancel": _use("reassign cancel"),
+    "cluster partitions move-cancel": "reassign cancel",
     "logdir describe --topics": _each("--topic"),
     "logdir describe --aggregate-into|--sort-by-size": _use("topic size TOPIC --by-broker"),
     "cluster partitions transfer-leadership": _use("partition transfer-leader"),
@@ -255,6 +287,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "generate shell-completion": "completion",
     "generate": _use("metrics setup", "completion"),
     # Ansible.
+    "playbook validate|check": _use("playbook lint FILE", "playbook plan FILE"),
     "playbook run|resume|rollback --diff": "--verbose",
     "playbook run|plan -e|--extra-vars": ByValue(
         {r"[\w-]+=[^'\"]*": r"--parameter \g<0>"}, Advice("give each value with --parameter NAME=VALUE"), " "
@@ -321,7 +354,14 @@ parent: `connect list`. The row of an option after a borrowed command outranks l
 
 KNOWN_LINES: Final = {
     "topic describe TOPIC -c|--print-configs|--all-configs": "config list --topic TOPIC --all",
-    "topic list|ls -d|--detailed": "partition list",
+    "topic list|ls -d|--detailed !-i|--internal": "partition list --exclude-internal",
+    "topic list|ls -r|--regex=REGEX": "topic list --filter re:^(REGEX)$",
+    "topic alter TOPIC --append=SETTING": "config append --topic TOPIC SETTING",
+    "topic alter TOPIC --subtract=SETTING": "config subtract --topic TOPIC SETTING",
+    "topic config|configs TOPIC": "config list --topic TOPIC --all",
+    "topic lag|consumers|groups TOPIC": "group lag --topic TOPIC",
+    "delete records TOPIC -p|--partition=NUMBER --offset=OFFSET": "topic trim TOPIC:NUMBER --before-offset OFFSET",
+    "reassign|partition move TOPIC -p|--partition=NUMBERS": "reassign move TOPIC:NUMBERS",
     "topic trim TOPIC -p|--partition|--partitions=NUMBERS": "topic trim TOPIC:NUMBERS",
     "group list|ls -t|--topic=TOPIC": "group lag --summary --topic TOPIC",
     "group describe GROUP -t|--topic=TOPIC": "group lag GROUP --topic TOPIC",

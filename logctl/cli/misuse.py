@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import locate, tree
+from logctl.cli.help_screens import split_help
 from logctl.cli.known_words import KNOWN_LINES, KNOWN_WORDS, SYNONYMS, Advice, ByValue, Meaning, Unneeded
 from logctl.common.errors import UsageError
 
@@ -33,7 +34,7 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
     if unknown := _UNKNOWN.match(sentence):
         if (replaced := _with_own_command(words, len(path))) is not None:
             return replaced
-        if replaced := _with_reading_verb(path, words[len(path) :]):
+        if replaced := _with_usual_verb(path, words[len(path) :]):
             return replaced
         if hint := _meant(path, words[len(path) :]):
             sentence = unknown[1]
@@ -45,7 +46,17 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
             if moved := _with_command_first(path, words[len(path) :]):
                 return moved
             hint = _for_option_of_group(path, words[len(path) :])
-    raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage")
+    raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage{_usage_clause(context, sentence)}")
+
+
+def _usage_clause(context: Any, sentence: str) -> str:
+    """Return a clause with a noun's commands after an unknown verb, or with an example after an unknown option."""
+    if not (context and context.parent and sentence.startswith("No such")):
+        return ""
+    if verbs := [verb for verb, command in getattr(context.command, "commands", {}).items() if not command.hidden]:
+        return f"; the commands are {', '.join(verbs)}"
+    examples = split_help(context.command.help or "").examples.splitlines()[2:]
+    return f"; for example: {examples[0].strip()}" if examples else ""
 
 
 # -- commands ----------------------------------------------------------------------------------------------------------
@@ -98,11 +109,12 @@ def _with_own_command(words: list[str], known_count: int) -> list[str] | None:
     return None
 
 
-def _with_reading_verb(path: list[str], words: list[str]) -> list[str]:
-    """Return the words with `list` or `describe` in place of a synonym or before their noun; empty if neither fits."""
+def _with_usual_verb(path: list[str], words: list[str]) -> list[str]:
+    """Return the words with the usual verb in place of a synonym; empty if none fits. Before its noun, only a verb that
+    reads is taken, because the options of kafkactl's changes differ."""
     typed_noun = "" if path else "".join(words[1:2])
     noun, rest = path or [str(KNOWN_WORDS.get((typed_noun,), typed_noun))], words[1 if path else 2 :]
-    for verb in ("list", "describe"):
+    for verb in SYNONYMS if path else ("list", "describe"):
         if words[0] in (verb, *SYNONYMS[verb]):
             meant = "list" if typed_noun.endswith("s") else verb
             if meant in locate(tree(), noun).command.get("commands", {}) or (*noun, meant) in KNOWN_WORDS:
@@ -211,6 +223,8 @@ def _replacement(word: str, meaning: Meaning | None, following: deque[str], own:
         if len(found) == len(entries):
             _taken(following, is_bare)
             return list(chain(*found))
+        if isinstance(meaning.otherwise, Advice):
+            raise UsageError(f"the value of {_option_name(word)} has no equivalent in logctl", meaning.otherwise.hint)
         meaning = meaning.otherwise
     if isinstance(meaning, Advice):
         raise UsageError(f"No such option: {_option_name(word)}", meaning.hint)

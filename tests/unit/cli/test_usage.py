@@ -20,7 +20,7 @@ NOWHERE = "127.0.0.1:1"
         (["tail", "orders"], "No such command 'tail'.", "did you mean `logctl record consume`?"),
         (["peek"], "No such command 'peek'.", "did you mean `logctl group peek`?"),
         (["list"], "No such command 'list'.", "did you mean `logctl topic list`, `logctl reassign list`, "),
-        (["topic", "rm", "a"], "No such command 'rm'.\n", "did you mean `logctl topic delete`?"),
+        (["rm", "topic", "a"], "No such command 'rm'.\n", "did you mean `logctl topic delete`?"),
         (["topic", "list", "--frob"], "No such option: --frob", "see `logctl topic list --help` for the usage"),
         (["topic", "list", "--zookeeper", "z:1"], "No such option: --zookeeper", "use --bootstrap-server HOST:PORT"),
         (["topic", "list", "--broker-list", "b:1"], "No such option: --broker-list", "use --bootstrap-server"),
