@@ -98,6 +98,7 @@ format. The dashboard's `/` takes the same terms. A row must match every term.
 | `records=0`, `lag>=5k` | by number, with `=`, `!=`, `<`, `<=`, `>` or `>=`; in a count, `k` is 1,000 |
 | `size>10MB`, `time-lag>5m`, `dirty>50%` | by size, duration or percentage; a duration needs its unit |
 | `last-write<2026-01-31` | by time, in UTC unless a zone is given |
+| `readers=0`, `readers=none`, `readers>1` | by the number of groups that read the topic |
 | `!TERM` | that do not match the term |
 
 An unknown value sorts last, and matches neither a comparison nor its negation; stderr says how many rows were left out

@@ -278,9 +278,10 @@ class DashboardApp(App[None], inherit_bindings=False):
         layout_key = view.layout_key()
         columns, self._layout_key = columns or layout_key != self._layout_key, layout_key
         shown = [one for one in view.columns() if self.wide or not one.wide] if columns else None
-        table.show(items, shown)
         if columns:
             table.hidden_columns = [column for column in view.columns() if column.wide and not self.wide]
+        table.show(items, shown)
+        if columns:
             try:
                 table.filter(self.filter_text)
             except UsageError as error:  # the view no longer has the column
@@ -449,14 +450,14 @@ class DashboardApp(App[None], inherit_bindings=False):
     def on_prompt_changed(self, message: Prompt.Changed) -> None:
         self._filter(message.text)
 
-    def _filter(self, text: str) -> bool:
+    def _filter(self, text: str, *, is_entered: bool = False) -> bool:
         """Return whether the filter could be read. The rows stay as they are otherwise."""
         if not self._tables:
             return True
         try:
-            self._tables[0].filter(text)
+            self._tables[0].filter(text, is_entered=is_entered)
         except UsageError as error:
-            self.say(error.message, error=True)
+            self.say(error.with_hint(), error=True)
             return False
         self._status.clear_notice()
         self.filter_text = text
@@ -464,8 +465,9 @@ class DashboardApp(App[None], inherit_bindings=False):
         return True
 
     def on_prompt_entered(self, message: Prompt.Entered) -> None:
-        if message.sign == FILTER and message.text != self.filter_text and not self._filter(message.text):
-            return  # the rows are still those of a part of the text
+        if message.sign == FILTER and not self._filter(message.text, is_entered=True):
+            self._prompt.open(FILTER, message.text)  # a click may have taken the focus
+            return
         self._close_prompt()
         if message.sign == COMMAND:
             run_command(self, message.text, message.chosen)

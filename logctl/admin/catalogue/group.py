@@ -29,6 +29,7 @@ from logctl.admin.groups.listing import (
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
 from logctl.admin.lag.alerts import FailOn, alerts
 from logctl.admin.lag.listing import LAG
+from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.timeline.listing import GROUP_HISTORY
@@ -153,7 +154,7 @@ def list_(
         report_listed(names, (group.name for group in found.groups), "group", session.cluster.warn_operator)
     if idle_s is None:
         view = LISTED.view([group_row(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
-        return view._replace(overview=with_lag)
+        return view._replace(overview=with_lag, related=_lag_columns)
     from logctl.admin.groups.idle_groups import idle_groups
 
     search = idle_groups(session, found.groups, idle_s)
@@ -164,7 +165,9 @@ def list_(
         [group_row(group) for group in quiet], {**found.failures, **unknown}, cluster_id=found.cluster_id
     )
     return view._replace(
-        empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}", overview=with_lag
+        empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}",
+        overview=with_lag,
+        related=_lag_columns,
     )
 
 
@@ -565,3 +568,9 @@ def remove_members(
     if everyone and members:
         raise UsageError("--all cannot be combined with member names")
     return RemoveMembers(group, None if everyone else members, if_exists=if_exists)
+
+
+def _lag_columns() -> tuple[str, Sequence[Column]]:
+    from logctl.admin.lag.listing import SUMMARY
+
+    return "logctl group lag --summary", SUMMARY

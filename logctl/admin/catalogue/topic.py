@@ -24,6 +24,7 @@ from logctl.admin.catalogue.topic_facts import (
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.timeline.listing import TOPIC_HISTORY
 from logctl.admin.topics.listing import (
@@ -106,6 +107,7 @@ def list_(
     moving = found.moving if with_overrides else moves_if_lagging(session.cluster, partitions, session.deadline)
     found = found._replace(topics=[topic for topic in found.topics if topic.configs or not with_overrides])
     view = LISTED.view(listed_topics(found.topics, moving), found.failures, cluster_id=found.cluster_id)
+    view = view._replace(related=_usage_columns)
     if not usage and idle_s is None:
         return view
     from logctl.admin.catalogue.topic_views import with_usage
@@ -188,7 +190,7 @@ def size(
         has_tiers = any(topic.tier for topic in found.topics)
         rates = meter.add(found.sample, partial(local_starts, now.cluster, now.deadline, has_tiers)).by_topic
         items = [sized(topic, rates.get(topic.name)) for topic in found.topics]
-        view = SIZED.view(items, found.failures, cluster_id=found.cluster_id)
+        view = SIZED.view(items, found.failures, cluster_id=found.cluster_id)._replace(related=_usage_columns)
         if by_broker:
             return view._replace(columns=BY_BROKER, nested=Nested("brokers", "TOPIC", size_headline, OF_TOPIC))
         added = (*(REMOTE_SIZES if has_tiers else ()), *((BYTES_IN,) if rates else ()))
@@ -500,3 +502,9 @@ def delete(
         raise UsageError("no topic was named", "name the topics to delete; `logctl topic list` lists the topics")
     meant = selection_of(dict.fromkeys(topics), regex)
     return DeleteTopics(tuple(dict.fromkeys(meant.names)), if_exists, meant.regex, internal, matching)
+
+
+def _usage_columns() -> tuple[str, Sequence[Column]]:
+    from logctl.admin.topics.usage_listing import USAGE_COLUMNS
+
+    return "logctl topic list --usage", USAGE_COLUMNS

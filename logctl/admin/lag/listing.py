@@ -141,6 +141,11 @@ def total_lag_text(group: Mapping[str, Any]) -> str:
     return count_text(group["total_lag"]) + ("+" if is_minimum else "")
 
 
+def topic_lag_text(reader: Mapping[str, Any]) -> str:
+    """Format a group's lag in one topic like its total lag. Earlier recordings lack `lag_is_minimum`."""
+    return total_lag_text({"total_lag": reader["lag"], "total_lag_is_minimum": reader.get("lag_is_minimum")})
+
+
 def _is_partial(group: Mapping[str, Any]) -> bool:
     return bool(group.get("total_lag_is_minimum"))
 

@@ -16,8 +16,9 @@ from logctl.admin.listings.units import count_text, duration_text, rate_count_te
 from logctl.common.errors import UsageError
 
 Cell = Callable[[Mapping[str, Any]], object]
-Unit = Literal["", "bytes", "ms", "share", "percent", "time"]
-"""Of a column's typed value. A share is 1 where a percent is 100; a time is ISO 8601 or milliseconds since 1970."""
+Unit = Literal["", "bytes", "ms", "share", "percent", "time", "names"]
+"""Of a column's typed value. A share is 1 where a percent is 100; a time is ISO 8601 or milliseconds since 1970.
+A list of names has its length as the value."""
 
 
 class Column(NamedTuple):
@@ -60,11 +61,19 @@ def find_column(columns: Sequence[Column], title: str) -> Column | None:
     return next((column for column in columns if column.title.upper().replace("_", "-") == wanted), None)
 
 
+class UnknownColumnError(UsageError):
+    """A sort, a filter or --columns names a column that the listing lacks."""
+
+    def __init__(self, title: str, columns: Sequence[Column]) -> None:
+        known = ", ".join(column.title.lower() for column in columns)
+        super().__init__(f"there is no column {title!r}", f"available columns: {known}")
+        self.title = title
+
+
 def titled(columns: Sequence[Column], title: str) -> Column:
     """Return the column with this title. Raises UsageError if there is none."""
     if (found := find_column(columns, title)) is None:
-        known = ", ".join(column.title.lower() for column in columns)
-        raise UsageError(f"there is no column {title!r}", f"available columns: {known}")
+        raise UnknownColumnError(title, columns)
     return found
 
 

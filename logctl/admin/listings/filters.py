@@ -36,6 +36,7 @@ _AMOUNT: Final = re.compile(r"([-+]?(?:\d{1,3}(?:,\d{3})+(?:\.\d+)?|\d+\.?\d*|\.
 _ORDERS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
 _EXPECTED: Final[Mapping[Unit, str]] = {
     "": "a number such as 1000 or 5k",
+    "names": "a number such as 0 or 2",
     "bytes": "a size such as 500, 10MB or 2GiB",
     "ms": "a duration such as 500ms, 5m or 7d",
     "share": "a percentage such as 50%",
@@ -49,14 +50,18 @@ class RowFilter:
 
     Plain text is searched in the columns that are not `wide`. `is_lenient`: for a filter that is applied while it is
     typed. An unfinished term then keeps all rows, and 'user=alice' is plain text unless there is such a column.
+    Otherwise such a term is plain text only if one of `rows` contains the term.
     """
 
-    def __init__(self, text: str, columns: Sequence[Column], *, is_lenient: bool = False) -> None:
+    def __init__(
+        self, text: str, columns: Sequence[Column], *, is_lenient: bool = False, rows: Sequence[_Row] = ()
+    ) -> None:
         self.titles: list[str] = []
         """Of the columns that the terms name."""
         self._columns = columns
         self._searched = [column for column in columns if not (column.number or column.wide)]
         self._is_lenient = is_lenient
+        self._rows = rows
         self._tests = [self._term(term) for term in text.split()]
 
     def select(self, rows: Iterable[_Row]) -> tuple[list[_Row], int]:
@@ -85,7 +90,7 @@ class RowFilter:
         if text.startswith("re:"):
             return _matching(text.removeprefix("re:"), self._searched)
         found = _COMPARISON.fullmatch(text)
-        if found is None or (self._is_lenient and found[2] == "=" and not find_column(self._columns, found[1])):
+        if found is None or (found[2] == "=" and not find_column(self._columns, found[1]) and self._is_text(text)):
             return _named(text, self._searched)
         column, sign, operand = titled(self._columns, found[1]), found[2], found[3]
         self.titles.append(column.title)
@@ -94,6 +99,9 @@ class RowFilter:
         if sign in _ORDERS:
             return _compared(column, _ORDERS[sign], operand)
         return _negated(_equal(column, operand)) if sign == "!=" else _equal(column, operand)
+
+    def _is_text(self, text: str) -> bool:
+        return self._is_lenient or any(map(_named(text, self._searched), self._rows))
 
 
 def _negated(test: _Test) -> _Test:
@@ -131,7 +139,9 @@ def _text(column: Column, row: _Row) -> str:
 
 def _equal(column: Column, operand: str) -> _Test:
     """Compare a figure with a number, or else search the cell. In a text, 1 is not a part of 10."""
-    is_figure = column.number or bool(column.unit)
+    if column.unit == "names" and (operand.isdecimal() or operand.lower() == "none"):
+        return _compared(column, operator.eq, operand if operand.isdecimal() else "0")
+    is_figure = column.number or column.unit not in ("", "names")
     if is_figure and _AMOUNT.match(operand):
         return _during(column, operand) if column.unit == "time" else _compared(column, operator.eq, operand)
     search = re.compile(rf"(?<!\d){operand}(?!\d)" if operand.isdecimal() else re.escape(operand), re.IGNORECASE).search

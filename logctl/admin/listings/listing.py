@@ -82,7 +82,8 @@ class View(NamedTuple):
     is printed in place of a table. `footnotes`: notes that follow a table. `reported_errors`: errors
     that the items already describe; they make the document incomplete, and leave the exit code to `outcome`.
     `picture`: what a terminal shows in place of the plain table and its footnotes. `overview`: turns this view into
-    the table for a terminal, and may send further requests; the errors and the exit code stay those of this view."""
+    the table for a terminal, and may send further requests; the errors and the exit code stay those of this view.
+    `related`: returns a command that lists the same items with further columns, and those columns."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -100,6 +101,7 @@ class View(NamedTuple):
     reported_errors: Mapping[str, LogctlError] = MappingProxyType({})
     picture: Picture | None = None
     overview: Callable[[View], View] | None = None
+    related: Callable[[], tuple[str, Sequence[Column]]] | None = None
 
     def document(self) -> dict[str, Any]:
         return {

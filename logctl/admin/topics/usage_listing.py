@@ -102,6 +102,9 @@ USAGE_COLUMNS: Final = (
         "READERS",
         lambda item: _reader_names(item["usage"]),
         value=lambda item: ",".join(reader["group"] for reader in item["usage"]["readers"]),
+        unit="names",
+        key=lambda item: len(item["usage"]["readers"]) or int(bool(item["usage"].get("application"))),
+        is_minimum=lambda item: not item["usage"]["readers_complete"],
     ),
 )
 

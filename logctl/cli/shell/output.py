@@ -11,11 +11,11 @@ import os
 import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.listings.columns import Column, titled
+from logctl.admin.listings.columns import Column, UnknownColumnError, find_column, titled
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
 from logctl.common.errors import LogctlError, PartialFailure
@@ -128,7 +128,8 @@ def _chosen(view: View, layout: Layout) -> list[Column]:
         there_are += [*(view.nested.columns if csv else ()), *view.nested.last_columns]
         there_are += view.nested.last_item_columns if csv else ()
     if layout.columns:
-        return [titled(there_are, title) for title in layout.columns]
+        with _related_hint(view):
+            return [titled(there_are, title) for title in layout.columns]
     return [column for column in there_are if csv or layout.form is Format.WIDE or not column.wide]
 
 
@@ -146,10 +147,23 @@ def _selected_rows(view: View, layout: Layout) -> Iterable[Mapping[str, Any]]:
     from logctl.admin.listings.selection import select_rows
     from logctl.admin.listings.wording import counted
 
-    rows, undecided = select_rows(view, layout.terms, layout.sort, names_only=layout.form is Format.NAME)
+    with _related_hint(view):
+        rows, undecided = select_rows(view, layout.terms, layout.sort, names_only=layout.form is Format.NAME)
     if undecided:
         note(f"the filter left out {counted(undecided, 'row')} with an unknown value")
     return rows
+
+
+@contextmanager
+def _related_hint(view: View) -> Iterator[None]:
+    """Name the related command in the error about a column that only that command has."""
+    try:
+        yield
+    except UnknownColumnError as error:
+        command, columns = view.related() if view.related else ("", ())
+        if found := find_column(columns, error.title):
+            error.hint = f"`{command}` has the column {found.title}"
+        raise
 
 
 def shows_details(layout: Layout) -> bool:

@@ -39,7 +39,7 @@ def _sort(step: int) -> Callable[[ItemTable], None]:
     """Sort by the next column, or the one before."""
 
     def run(table: ItemTable) -> None:
-        titles = [None, *(column.title for column in table.columns if column.title not in table.left_out)]
+        titles = [None, *(column.title for column in table.columns if column.is_known())]
         title, _ = table.sorted_by
         place = titles.index(title) if title in titles else 0
         chosen = titles[(place + step) % len(titles)]

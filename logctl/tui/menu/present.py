@@ -118,14 +118,15 @@ def _readers(groups: Sequence[Item], errors: Mapping[str, str]) -> PresentValue:
     behind = sorted(groups, key=lambda group: -(group["lag"] or 0))[:_READERS_SHOWN]
     names, room = [group["name"] for group in behind], NameRoom(_READER_CELLS)
     forms = numbered(short_names(names, room), names, room)
-    parts = [f"{forms.get(group['name'], group['name'])}: {_lag_text(group['lag'])}" for group in behind]
+    parts = [f"{forms.get(group['name'], group['name'])}: {_lag_text(group, 'lag')}" for group in behind]
     parts += [f"{len(groups) - len(behind):,} more"] * (len(groups) > len(behind))
     parts += ["some groups could not be read"] * bool(errors)
     return PresentValue("; ".join(parts) or "no group reads the topic")
 
 
-def _lag_text(lag: int | None) -> str:
-    return "lag unknown" if lag is None else f"lag {count_text(lag)}"
+def _lag_text(group: Item, field: str) -> str:
+    lag, sign = group[field], "+" if group.get(f"{field}_is_minimum") else ""
+    return "lag unknown" if lag is None else f"lag {count_text(lag)}{sign}"
 
 
 def _topic_access(acls: Sequence[Item]) -> PresentValue:
@@ -150,9 +151,9 @@ def _group(name: str, store: ReadingStore) -> SubjectState:
     offsets = _joined(counted(group["partition_count"], "partition"))
     worst = partitions[0] if partitions else None
     values = {
-        "groups.lag": _joined(_lag_text(group["total_lag"]), lag_state(group)),
+        "groups.lag": _joined(_lag_text(group, "total_lag"), lag_state(group)),
         "groups.record": _joined(f"{worst['topic']}:{worst['partition']}") if worst else no_offsets,
-        "groups.reset": _joined(_lag_text(group["total_lag"]), f"{members} running" * bool(group["member_count"])),
+        "groups.reset": _joined(_lag_text(group, "total_lag"), f"{members} running" * bool(group["member_count"])),
         "groups.members": _joined(members, group["state"]),
         "groups.delete": _joined(group["state"], members),
         "groups.remove-members": PresentValue(members)

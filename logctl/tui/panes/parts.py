@@ -33,11 +33,15 @@ def packed_fields(fields: Iterable[tuple[str, Span]], width: int) -> list[Line]:
 def relative_bars(
     title: str, rows: Sequence[Item], field: str, text: Callable[[float], str], cells: int = 6, spare: int = 0
 ) -> list[TableColumn]:
-    """Return a column of bars relative to the largest value, or no column if no row has the field."""
+    """Return a column of bars relative to the largest value, or no column if no row has the field. A lower
+    bound, which a row marks with FIELD_is_minimum, ends with '+'."""
     values = {row["name"]: value for row in rows if (value := row.get(field)) is not None}
     if not values:
         return []
     largest, labels = max(values.values()) or 1, {name: text(value) for name, value in values.items()}
+    for row in rows:
+        if row.get(f"{field}_is_minimum") and row["name"] in labels:
+            labels[row["name"]] += "+"
 
     def share(row: Item) -> float:
         return float(values.get(row["name"], 0) / largest)

@@ -140,9 +140,9 @@ class TopicPane(NamedTuple):
 
     def reader_table(self) -> PaneTable:
         """Return the groups, the largest lag in this topic first."""
-        lags = {row["name"]: row["lag"] for row in current_items(self.store, self.lags)}
+        lags = {row["name"]: row for row in current_items(self.store, self.lags)}
         readers: list[Item] = [
-            {"name": name, "members": members, "lag": lags.get(name)} for name, members in self.readers()
+            {"name": name, "members": members, "lag": None, **lags.get(name, {})} for name, members in self.readers()
         ]
         rows = nlargest(_ROWS, readers, key=lambda row: row["lag"] or 0)
         columns = [listed(plain("READER", "name")), listed(count("MEMBERS", "members", spare=1))]
@@ -164,8 +164,12 @@ class TopicPane(NamedTuple):
             without_markers=True,
             topics=[self.topic],
         )
-        lags = {lag.group.name: [row.lag for row in lag.partitions if row.lag is not None] for lag in found.groups}
-        return ReadItems([{"name": name, "lag": sum(known)} for name, known in lags.items() if known])
+        items: list[Item] = []
+        for lag in found.groups:
+            is_minimum = any(row.is_unmeasured for row in lag.partitions)
+            if known := [row.lag for row in lag.partitions if row.lag is not None]:
+                items.append({"name": lag.group.name, "lag": sum(known), "lag_is_minimum": is_minimum})
+        return ReadItems(items)
 
 
 class _Ends(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.lag.listing import TIME_LAG_COLUMN
+from logctl.admin.lag.listing import TIME_LAG_COLUMN, topic_lag_text
 from logctl.admin.lag.verdict import SEVERITY
 from logctl.admin.lag.words import word_of
 from logctl.admin.listings.columns import Column, count, frequency, plain
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.tui.data.store import ReadingStore
 
+_LAG: Final = count("LAG", "lag")._replace(cell=topic_lag_text, is_minimum=lambda row: row.get("lag_is_minimum"))
 _PARTITION_COLUMNS: Final = (
     listed(plain("PARTITION", "partition", number=True)),
     listed(count("COMMITTED", "committed")),
@@ -48,12 +49,17 @@ def reader_item(group: Item, topic: str) -> Item | None:
     def known(field: str) -> list[Any]:
         return [partition[field] for partition in partitions if partition[field] is not None]
 
+    is_minimum = any(
+        row["lag"] is None and (row["log_end"] is None or row["log_end"] != row["start"]) for row in partitions
+    )
     return {
         "name": group["name"],
         "topic": topic,
         "state": group["state"],
         "members": len(set(known("member"))),
         "lag": sum(known("lag")) if known("lag") else None,
+        "lag_is_minimum": is_minimum,
+        "time_lag_is_minimum": is_minimum,
         "time_lag_ms": max(known("time_lag_ms"), default=None),
         "time_lag_is_estimate": max(partitions, key=lambda row: row["time_lag_ms"] or 0).get("time_lag_is_estimate"),
         "commit_rate": sum(known("commit_rate")) if known("commit_rate") else None,
@@ -98,7 +104,7 @@ class ReadersView(TopicPage):
             listed(plain("GROUP", "name")),
             listed(plain("STATE", "state", spare=3)),
             listed(count("MEMBERS", "members", spare=2)),
-            listed(count("LAG", "lag"), behind_style),
+            listed(_LAG, behind_style),
             listed(TIME_LAG_COLUMN._replace(spare=1), behind_style),
             listed(frequency("READS", "commit_rate", spare=4)),
             listed(Column("VERDICT", lambda row: lag_state(row["partitions"][0]), spare=ESSENTIAL), verdict_style),

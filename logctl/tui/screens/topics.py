@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.lag.listing import topic_lag_text
 from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import NOT_READ, UNKNOWN, rate_count_text
 from logctl.admin.listings.wording import counted
@@ -174,6 +175,7 @@ class Topics(ResourceView):
                 self._reader_count,
                 number=True,
                 spare=6,
+                unit="names",
                 is_minimum=lambda item: self.store.fact(_READERS, "failures"),
                 source=_READERS,
             ),
@@ -263,7 +265,7 @@ class Topics(ResourceView):
         spans: list[Span] = []
         for reader in readers.items:
             members = counted(reader["members"], "member") if reader["members"] else "no members"
-            lag = "" if reader["lag"] is None else f" lag {reader['lag']:,}"
+            lag = "" if reader["lag"] is None else f" lag {topic_lag_text(reader)}"
             spans += [(", " if spans else "", ""), (reader["name"], ""), (f" ({members}){lag}", MUTED)]
         doubt = "; groups that could not be checked may also read the topic"
         unread = [(doubt, MUTED)] if self.store.fact(_READERS, "failures") else []

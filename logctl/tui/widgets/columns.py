@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import lru_cache
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -164,10 +164,12 @@ def _grouped(value: object) -> str:
 
 
 def fitted(
-    columns: Sequence[TableColumn], needed: Mapping[str, int], width: int
+    columns: Sequence[TableColumn], needed: Mapping[str, int], width: int, used: Collection[str] = ()
 ) -> tuple[tuple[TableColumn, ...], list[int]]:
     """The columns that fit side by side, with their widths. Columns with a `spare` are left out first, also to give
-    the first name its room; then texts are shortened. The first column always stays."""
+    the first name its room; then texts are shortened. The first column always stays. `used`: the titles of the
+    columns that sort or filter, which are left out last."""
+    spare = {column.title: ESSENTIAL - 1 if column.title in used else column.spare for column in columns}
     kept = list(columns)
     least = {
         column.title: needed[column.title] if column.number else min(needed[column.title], column.least)
@@ -177,12 +179,12 @@ def fitted(
     name_extra = 0 if name is None else max(0, min(needed[name], int(NAME_SHARE * width)) - least[name])
     while len(kept) > 1:
         free = width + GAP - sum(least[column.title] + GAP for column in kept)
-        most = max(column.spare for column in kept[1:])
+        most = max(spare[column.title] for column in kept[1:])
         if free >= (name_extra if most > 0 else 0):
             if name is not None:
                 least[name] += min(name_extra, free)
             break
-        kept.remove([column for column in kept if column.spare == most][-1])
+        kept.remove([column for column in kept if spare[column.title] == most][-1])
     widths = [needed[column.title] for column in kept]
     smallest = [least[column.title] for column in kept]
     return tuple(kept), _shrunk([min(cells, width) for cells in widths], smallest, width - GAP * (len(kept) - 1))

@@ -120,6 +120,8 @@ class ItemTable(ScrollView, can_focus=True):
         self._filter: RowFilter | None = None
         self.hidden_columns: Sequence[TableColumn] = ()
         """Further columns that a filter may name."""
+        self._used: set[str] = set()
+        """The titles of the columns that sort or filter."""
         self.coverage = Coverage()
         self._widths: list[int] = []
         self._visible: tuple[TableColumn, ...] = ()
@@ -240,12 +242,12 @@ class ItemTable(ScrollView, can_focus=True):
         """The title of the column, and whether the largest comes first."""
         return self._sorted_by, self._descending
 
-    def filter(self, text: str) -> None:
+    def filter(self, text: str, *, is_entered: bool = False) -> None:
         """Keep only the items that the text describes (`filters`). Raises UsageError, and keeps the old filter, for one
-        that cannot be read."""
+        that cannot be read. `is_entered`: unfinished terms and unknown columns are refused too."""
         columns = [column.for_filter() for column in self._columns]
         columns += [column.for_filter(is_hidden=True) for column in self.hidden_columns]
-        self._filter = RowFilter(text, columns, is_lenient=True) if text.strip() else None
+        self._filter = RowFilter(text, columns, is_lenient=not is_entered, rows=self._items) if text.strip() else None
         self._arrange(is_new_order=True)
 
     @property
@@ -287,6 +289,9 @@ class ItemTable(ScrollView, can_focus=True):
         items, undecided = (self._items, 0) if self._filter is None else self._filter.select(self._items)
         titles = [self._sorted_by, *(self._filter.titles if self._filter else ())]
         used = [column for column in (*self._columns, *self.hidden_columns) if column.title in titles]
+        if (used_titles := {column.title for column in used}) != self._used:
+            self._used = used_titles
+            self._forget_widths()
         self.coverage = coverage_of(self._items, used, undecided)
         column = next((one for one in self._columns if one.title == self._sorted_by), None)
         if column is not None:
@@ -496,19 +501,20 @@ class ItemTable(ScrollView, can_focus=True):
     def _fit(self) -> None:
         """Choose the columns that have room, and widen them for what the window shows."""
         first, known = self.scroll_offset.y, self._cell_widths
+        columns = [*self._columns, *(column for column in self.hidden_columns if column.title in self._used)]
         self._cell_widths = {
-            index: known.get(index) or [*map(cell_len, self._texts(row, self._columns))]
+            index: known.get(index) or [*map(cell_len, self._texts(row, columns))]
             for index, row in enumerate(self._window_rows, first)
         }
         needed = {
             column.title: max([cell_len(column.title) + 1, *cells])
-            for column, *cells in zip(self._columns, *self._cell_widths.values(), strict=True)
+            for column, *cells in zip(columns, *self._cell_widths.values(), strict=True)
         }
         longest = dict(needed)
         for column, width in zip(self._visible, self._widths, strict=True):
             needed[column.title] = max(width, needed[column.title])
         visible, widths = fitted(
-            [column for column in self._columns if column.is_known()], needed, self._room - len(_MARK) - 1
+            [column for column in columns if column.is_known()], needed, self._room - len(_MARK) - 1, self._used
         )
         if widths != self._widths or visible != self._visible:
             self._visible, self._widths = visible, widths

@@ -50,3 +50,37 @@ def test_a_filter_finds_a_row_below_the_screen(address, view, term):
 def test_the_shell_takes_the_same_terms(address):
     options = "--usage", "--filter", "records!=0", "--filter", "t0*", "--sort", "-records", "-o", "name"
     assert run_command("topic", "list", *options, "-b", address).out.split() == ["t089", "t001"]
+
+
+def test_a_narrow_window_shows_the_column_that_sorts_or_filters(address):
+    with dashboard(address, "topics", size=(60, 24)) as dash:
+        assert "RECORDS" not in dash.wait_for("t000")
+        dash.press(*">" * 6)
+        dash.wait_for("RECORDS↓")
+        dash.burst("/", *"readers=none", "enter")
+        dash.wait_for("READERS")
+        wait_for_first(dash, "t089", 101)
+
+
+@pytest.mark.parametrize(("term", "error"), [("!recrods=0", "no column 'recrods'"), ("records = 0", "is incomplete")])
+def test_enter_refuses_what_the_shell_refuses(address, term, error):
+    with dashboard(address, "topics") as dash:
+        dash.wait_for("t000")
+        dash.burst("/", *term, "enter")
+        dash.wait_for(error)
+        assert dash.app.query_one("Prompt").has_class("open")
+
+
+@pytest.mark.parametrize(
+    ("words", "other"),
+    [
+        ("group list --filter lag=0 -o name", "group lag --summary"),
+        ("group list --filter lag=0 -o json", "group lag --summary"),
+        ("topic list --filter records=0", "topic list --usage"),
+        ("topic size --sort -records", "topic list --usage"),
+    ],
+)
+def test_a_missing_column_names_the_command_that_has_the_column(address, words, other):
+    result = run_command(*words.split(), "-b", address)
+    assert result.code == 2
+    assert other in result.out + result.err

@@ -23,6 +23,9 @@ from logctl.admin.topics.listing import BYTES_IN, REMOTE_SIZES
 from logctl.admin.topics.usage_listing import USAGE_COLUMNS
 from logctl.cli.shell.output import Format, Layout, laid_out, selected
 from logctl.common.errors import UsageError
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.panes.parts import relative_bars
+from logctl.tui.screens.readers import ReadersView, reader_item
 from logctl.tui.widgets.columns import listed
 
 ALL = {
@@ -196,3 +199,26 @@ def test_no_retention_limit_is_the_longest():
     limits = {"forever": ("delete", -1), "hour": ("delete", 3_600_000), "compacted": ("compact", 1)}
     topics = [{"name": name, "usage": {"cleanup_policy": a, "retention_ms": b}} for name, (a, b) in limits.items()]
     assert laid_out(View("topics", topics, USAGE_COLUMNS), Layout(Format.NAME, terms="retention<1d")) == "hour\n"
+
+
+def test_an_unknown_column_is_text_if_a_row_contains_the_term():
+    rows = [{"name": "user=alice"}, {"name": "user=bob"}]
+    assert RowFilter("!user=alice", COLUMNS, rows=rows).select(rows) == (rows[1:], 0)
+
+
+@pytest.mark.parametrize(("term", "name"), [("=0", "unread"), ("=none", "unread"), (">0", "read"), ("=0-app", "read")])
+def test_readers_are_compared_by_number_and_searched_by_name(term, name):
+    found = {"unread": [], "read": [{"group": "0-app", "running": True}], "unchecked": []}
+    topics = [{"name": n, "usage": {"readers": found[n], "readers_complete": n != "unchecked"}} for n in found]
+    assert laid_out(View("topics", topics, USAGE_COLUMNS), Layout(Format.NAME, terms=f"readers{term}")) == f"{name}\n"
+
+
+@pytest.mark.parametrize(("end", "text"), [(None, "0+"), (40, "0+"), (0, "0")])
+def test_a_readers_lag_without_a_partition_is_a_lower_bound(end, text):
+    [group] = lag_view(a=[0, None]).items
+    group["partitions"][1].update(start=0, log_end=end)
+    row = reader_item(group, group["partitions"][0]["topic"])
+    [column] = (column for column in ReadersView(ReadingStore(), "t").columns() if column.title == "LAG")
+    assert column.text(row) == text
+    assert text in relative_bars("LAG", [row], "lag", str)[0].text(row).split()
+    assert RowFilter("lag=0", [column.for_filter()]).select([row]) == (([row], 0) if text == "0" else ([], 1))

@@ -180,3 +180,11 @@ def test_text_from_a_cluster_is_shown_as_text():
     assert "\\u202e" in lines[5]
     assert "\x1b" not in "".join(lines)
     assert {cell_len(line) for line in lines} == {70}
+
+
+def test_a_hidden_column_is_shown_while_it_filters():
+    def act(table):
+        table.hidden_columns = all_listed([count("BEHIND", "lag", spare=9)])
+        table.filter("behind>0")
+
+    assert "BEHIND" in shown_after(act, size=(30, 8))[0][0]
