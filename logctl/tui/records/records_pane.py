@@ -76,7 +76,7 @@ class RecordTable(ItemTable):
             return next((line for line, item in enumerate(self.shown) if item["offset"] >= wanted), last)
         return last if self._browsing.newest_last else 0
 
-    def filter(self, text: str) -> None:
+    def filter(self, text: str, *, is_entered: bool = False) -> None:
         """Search for it once nothing more is typed. Raises UsageError for one that cannot be read."""
         self._browsing.check_search(text)
         if self._timer is not None:
