@@ -110,7 +110,7 @@ def _headline(group: Mapping[str, Any]) -> str:
 def _read_lags(
     session: Session, view: View, sample: Callable[[Deadline], FoundGroups]
 ) -> tuple[dict[str, GroupLag], list[str]]:
-    """Return the lags by group, and at most one warning about the failures that the view does not report itself."""
+    """Return the lags by group, and notes on hidden topics and on failures that the view does not report itself."""
     if not view.items:
         return {}, []
     try:
@@ -123,6 +123,6 @@ def _read_lags(
     new = [error for name, error in failures.items() if name not in view.errors and not isinstance(error, UnknownGroup)]
     more = f" (and {counted(len(new) - 1, 'more error')}, which `logctl group lag` lists)" if new[1:] else ""
     warnings = [f"warning: the lag is partly unknown: {new[0].message}{more}"] if new else []
-    if hides_topics and not warnings:
-        warnings = ["the lag covers only the topics that this user may describe"]
+    if hides_topics:
+        warnings.append("the lag covers only the topics that this user may describe")
     return {lag.group.name: lag for lag in groups}, warnings
