@@ -39,7 +39,7 @@ def split_help(text: str) -> HelpText:
 def arrange_help(command: Any, path: tuple[str, ...] = (), *, with_details: bool) -> None:
     """Rewrite the help of a Click command and of the commands below it. Parsing does not change."""
     opening, examples, details = split_help(command.help or "")
-    command.help = "\n\n".join(filter(None, (opening, examples, with_details and details)))
+    command.help = "\n\n".join(filter(None, (opening, examples, details if with_details else "")))
     if path and (command.params or details):
         command.format_options = partial(_write_options, command, path, with_details, bool(details))
     for word, subcommand in getattr(command, "commands", {}).items():

@@ -46,12 +46,13 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
             if moved := _with_command_first(path, words[len(path) :]):
                 return moved
             hint = _for_option_of_group(path, words[len(path) :])
-    raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage{_usage_clause(context, sentence)}")
+    usage = _usage_clause(context) if unknown or type(error).__name__ == "NoSuchOption" else ""
+    raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage{usage}")
 
 
-def _usage_clause(context: Any, sentence: str) -> str:
+def _usage_clause(context: Any) -> str:
     """Return a clause with a noun's commands after an unknown verb, or with an example after an unknown option."""
-    if not (context and context.parent and sentence.startswith("No such")):
+    if not (context and context.parent):
         return ""
     if verbs := [verb for verb, command in getattr(context.command, "commands", {}).items() if not command.hidden]:
         return f"; the commands are {', '.join(verbs)}"
