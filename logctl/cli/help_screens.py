@@ -1,7 +1,7 @@
 """Lays out the help of commands: `--help` fits a screen or two, and `logctl help COMMAND` has everything.
 
 `--help` leaves out a docstring's paragraphs from the line `Details:` up to the examples, and only names the common and
-the rare options. If the other options have much text, each keeps its first sentence and its default.
+the rare options. If the other options have much text, each long text is cut after its first sentence.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from logctl.cli.shell import options
 
 _WHOLE_TEXTS_UP_TO: Final = 1000
 """The characters of all explained options together: about a screen."""
+_SHORT_TEXT: Final = 105
+"""The characters of two lines beside an option's name."""
 _NAME_COLUMNS: Final = 22
 _SENTENCE_END: Final = re.compile(r"(?<=\.) (?=[A-Za-z`-])")
 _NO_BREAK: Final = {" ": "\N{NO-BREAK SPACE}", "-": "\N{NON-BREAKING HYPHEN}"}
@@ -94,9 +96,8 @@ def _spellings(parameter: Any) -> list[str]:
 def _record(parameter: Any, context: Any, is_brief: bool) -> Any:
     shown = copy(parameter)
     shown.opts = _spellings(parameter)
-    if is_brief:
-        first, *others = _SENTENCE_END.split(parameter.help or "")
-        shown.help = " ".join([first, *(sentence for sentence in others if sentence.startswith("Default"))])
+    if is_brief and len(parameter.help or "") > _SHORT_TEXT:
+        shown.help = _SENTENCE_END.split(parameter.help)[0]
     return shown.get_help_record(context)
 
 
