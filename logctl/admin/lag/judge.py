@@ -360,7 +360,7 @@ class _Judge:
         memberships = self._evidence.memberships
         survivors = latest_until(memberships, self._rebalancing_s).members
         kinds: dict[Progress, bool] = {
-            "rebalancing": self._rebalancing_s < math.inf and not survivors.isdisjoint(memberships[-1].members),
+            "rebalancing": self._may_keep_rebalancing and not survivors.isdisjoint(memberships[-1].members),
             "never-committed": entry.committed is None,
             "restarting": position.is_restarting,
             "stuck-partition": position.overtaken > 1,

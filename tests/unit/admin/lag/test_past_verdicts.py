@@ -323,3 +323,22 @@ def test_a_loop_over_the_same_records_is_named_in_each_of_its_phases():
     for _ in range(16):
         watcher.play(7)
         assert watcher.single_run().warnings == ["Group app keeps reading the same records"]
+
+
+def test_no_skip_is_offered_in_the_pause_between_endless_rebalances():
+    def a_dead_member_holds_a_partition(app):
+        app.habits, app.interval_s, app.capacity, app.rate = LIBRDKAFKA, 1, 10_000, 2
+        app.start(2)
+        yield 100
+        app.paused = {1}
+        while True:
+            app.rebalancing_until_s = math.inf
+            yield 38
+            app.consumers[1].name += "-new"
+            app.rebalance(0)
+            yield 10
+
+    watcher = Watcher(a_dead_member_holds_a_partition, 0)
+    watcher.play(100 + 4 * 48 + 43)
+    said = watcher.single_run()
+    assert (said.warnings, said.offers_skip) == (["Group app keeps rebalancing"], False)
