@@ -42,7 +42,7 @@ def lines(rows: list[Any]) -> str:
 def topic(logctl: Logctl, fresh: Fresh) -> str:
     """A topic of one partition with six records, a second apart."""
     name = fresh("records")
-    logctl("topic", "create", name, "--partitions", "1")
+    logctl("topic", "create", name, "--partitions", "1", "--config", "retention.ms=-1")
     rows = [
         {"key": "order-1", "value": '{"state": "new"}', "headers": [{"key": "trace", "value": "a1"}]},
         {"key": "order-2", "value": '{"state": "new"}', "headers": []},
@@ -106,7 +106,7 @@ def test_the_same_records_in_every_form(logctl: Logctl, topic: str) -> None:
 @pytest.mark.parametrize("forms", [[], ["--key-format", "hex", "--value-format", "base64"], ["--value-format", "json"]])
 def test_what_was_read_is_written_back_unchanged(logctl: Logctl, fresh: Fresh, topic: str, forms: list[str]) -> None:
     copy = fresh("copy")
-    logctl("topic", "create", copy, "--partitions", "1")
+    logctl("topic", "create", copy, "--partitions", "1", "--config", "retention.ms=-1")
     logctl("record", "produce", copy, "--json", stdin=logctl("record", "consume", topic, "-o", "json", *forms).data)
     read = [
         [{**json.loads(line), "topic": ""} for line in logctl("record", "consume", name, "-o", "json").out.splitlines()]
@@ -120,7 +120,7 @@ def test_what_was_read_is_written_back_unchanged(logctl: Logctl, fresh: Fresh, t
 @ONE_NODE
 def test_records_of_others_are_read(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("theirs")
-    logctl("topic", "create", name, "--partitions", "2")
+    logctl("topic", "create", name, "--partitions", "2", "--config", "retention.ms=-1")
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "compression.type": "lz4"})
     producer.produce(name, b"v", b"k", partition=1, headers=[("h", b"1"), ("h", None)], timestamp=NOON)
     producer.produce(name, None, b"gone", partition=1, timestamp=NOON)
