@@ -88,7 +88,8 @@ def site(request, tmp_path_factory):
         site = Site(node, folder)
         site.admin("topic create shop.orders other")
         site.admin("topic create shop.prices --config cleanup.policy=compact")
-        site.admin("record produce shop.orders", stdin=b"a\nb\n")
+        # A history adds a note on the topic once its records are no longer new.
+        site.admin("record produce shop.orders --timestamp 1m", stdin=b"a\nb\n")
         site.admin("group reset shop.billing other --topic shop.orders --to-earliest -y")
         site.admin("user create shop --password env:PASSWORD")
         site.admin("acl grant --principal User:shop --operation all --topic shop. --group shop. --pattern prefixed -y")
