@@ -46,7 +46,7 @@ _SAMPLING_TIMES = (
     "timeline.end_evidence._WATCH_S",
     "topics.byte_rates._SAMPLE_S",
 )
-"""The waits between two samples, below `logctl.admin`. Nobody writes to the scene, so they are cut short."""
+"""The waits between two samples, below `logctl.admin`. The scene has no producers, so the waits are cut short."""
 
 
 class Scene(NamedTuple):
