@@ -49,7 +49,6 @@ _RESET_OFFSET: Final = "reset consumer-group-offset|cgo|offset|offsets"
 _ACL_LISTS: Final = ("--topic", "--group", "--transactional-id", "--operation", "--allow-host", "--deny-host")
 _LIMITS: Final = ("producer-byte-rate", "consumer-byte-rate", "request-percentage", "controller-mutation-rate")
 _BY_TOPIC: Final = _use("reassign plan --topic TOPIC --to-brokers LIST")
-_HEADER: Final = ByValue({r"([^:=]+):(.*)": r"--header \1=\2"})
 _TRIM: Final = _use("topic trim TOPIC:PARTITION --before-offset OFFSET")
 
 _ROWS: Final[dict[str, Meaning]] = {
@@ -92,7 +91,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "consume -b": ByValue({r"([^-].*:\d+)": r"-b \1"}, "--from-beginning"),
     "consume -p|--partitions": _each("--partition"),
     "produce": "record produce",
-    "produce -H|--header": _HEADER,
+    "produce -H|--header": ByValue({r"([^:=]+):(.*)": r"--header \1=\2"}),
     "produce --null-value": ByValue({r"([^-].*)": r"--null-value \1"}, "--value= --null-value="),
     "topic consume": "record consume",
     "topic consume -p|--partitions": _each("--partition"),
@@ -116,7 +115,6 @@ _ROWS: Final[dict[str, Meaning]] = {
         },
     ),
     "topic produce": "record produce",
-    "topic produce -H|--header": _HEADER,
     "topic produce -Z|--tombstone": _use("record produce TOPIC --tombstones", "record produce TOPIC --null-value TEXT"),
     "topic alter-config": "topic alter",
     "topic delete-records": _TRIM,
@@ -135,7 +133,10 @@ _ROWS: Final[dict[str, Meaning]] = {
         "name the topics by a shell pattern such as 'ord*', or use `logctl topic list --filter re:REGEX`"
     ),
     "topic create --compact": "--config cleanup.policy=compact",
-    "topic create|alter --retention|--retention-ms": ByValue({r"(-?\w+)": r"--config retention.ms=\1"}),
+    "topic create|alter --retention": ByValue(
+        {r"(\d+[a-z]+)": r"--config retention.ms=\1"}, Advice("give the retention a unit, as in 7d")
+    ),
+    "topic create|alter --retention-ms": ByValue({r"(-?\w+)": r"--config retention.ms=\1"}),
     "topic create|alter --rf|--replication": "--replication-factor",
     "topic describe --under-replicated": "--under-replicated-partitions",
     "compact run|start|now|force": "compact trigger",
@@ -149,7 +150,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "topic alter -s|--set": "--config",
     "topic alter -d|--delete": "--delete-config",
     "topic alter --append|--subtract": _use("config append --topic TOPIC", "config subtract --topic TOPIC"),
-    "topic add-partitions -n|--num|--limit": Advice("give the new total: `logctl topic alter TOPIC --partitions N`"),
+    "topic add-partitions -n|--num": Advice("give the new total: `logctl topic alter TOPIC --partitions N`"),
     "topic|group delete -r|--regex": Advice("use --matching, which takes a shell pattern such as 'test-*'"),
     "topic list -i|--internal": Unneeded(takes_value=False),
     "topic describe -p|--print-partitions|-s|--print-summary": Unneeded(takes_value=False),
