@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.connection.client import Gathered
@@ -76,13 +76,22 @@ def load_totals(cluster: Cluster, deadline: Deadline) -> dict[int, LoadTotals]:
 
 def honour_closed_topics(cluster: Cluster, deadline: Deadline) -> bool:
     """Return whether all running brokers refuse the producers of a topic with a marker (`wire/closed_topics.py`)."""
+    return _all_brokers(cluster, lambda response: response.closes_topics, deadline)
+
+
+def withhold_offsets(cluster: Cluster, deadline: Deadline) -> bool:
+    """Return whether all running brokers make consumers wait for the offsets of a topic with a restore's marker."""
+    return _all_brokers(cluster, lambda response: response.withholds_offsets, deadline)
+
+
+def _all_brokers(cluster: Cluster, has_feature: Callable[[DescribeBuildResponse], bool], deadline: Deadline) -> bool:
     cluster.refresh(deadline)
     if not cluster.offers("DescribeBuild"):
         return False
     responses, missing = cluster.scatter(
         dict.fromkeys(cluster.brokers, _request()), deadline.at_most(deadline.left_s / 2)
     )
-    return not missing and all(response.closes_topics for response in responses.values())
+    return not missing and all(map(has_feature, responses.values()))
 
 
 def _request(voter_id: int = -1, *, with_load: bool = False) -> DescribeBuildRequest:

@@ -15,6 +15,7 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
+from logctl.wire.closed_topics import WITHHELD_OFFSET
 from logctl.wire.schema import Message, RequestMessage
 
 if TYPE_CHECKING:
@@ -142,7 +143,7 @@ def pending_offsets(
         for group, topics in answers.found.items()
         for topic in topics
         for partition in topic.partitions
-        if partition.error_code == errors.UNSTABLE_OFFSET_COMMIT
+        if partition.error_code == errors.UNSTABLE_OFFSET_COMMIT and partition.committed_offset != WITHHELD_OFFSET
     )
 
 

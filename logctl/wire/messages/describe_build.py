@@ -36,3 +36,4 @@ class DescribeBuildResponse(Message, api_key=20008, versions="0", flexible="0+")
     stable_ms: int = field(INT64, "0+", default=-1)
     load: LoadTotals = field(LoadTotals, "0+", tagged="0+", tag=0)  # only on request
     closes_topics: bool = field(BOOL, "0+", tagged="0+", tag=1)  # refuses the producers of a topic with a marker
+    withholds_offsets: bool = field(BOOL, "0+", tagged="0+", tag=2)  # consumers wait for the end of a restore

@@ -2,6 +2,9 @@
 
 Topics that do not exist were answered by the handler already; here every topic of a request is known. A commit into a
 group that does not exist makes it: a *simple* group, without members or protocol, that only has offsets.
+
+The offsets of a topic that is being restored are pending, like those of an open transaction. Consumers repeat their
+OffsetFetch until the topic opens, and until then a commit from outside the group is accepted despite members.
 """
 
 from __future__ import annotations
@@ -10,10 +13,12 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult, RequestContext
 from logctl.engine.broker.groups.classic import ClassicGroup, ClassicGroupState
+from logctl.engine.broker.groups.consumer import ConsumerGroup
 from logctl.engine.broker.groups.epoch_group import EpochGroup, PartitionCheck, names_no_member
 from logctl.engine.broker.groups.offsets import Committed, CommittedOffsets, Expiry
 from logctl.engine.log.config import FOREVER_MS
 from logctl.wire import errors
+from logctl.wire.closed_topics import WITHHELD_OFFSET, is_restoring
 from logctl.wire.errors import WireError
 from logctl.wire.messages.offset_commit import (
     OffsetCommitRequest,
@@ -55,6 +60,10 @@ def _anything(_topic: OffsetCommitRequestTopic, _partition: int) -> None:
     pass
 
 
+def _withheld(partition: int) -> OffsetFetchResponsePartitions:
+    return OffsetFetchResponsePartitions(partition, WITHHELD_OFFSET, UNSET, "", errors.UNSTABLE_OFFSET_COMMIT)
+
+
 class Commits:
     """Over the offsets of one partition."""
 
@@ -69,7 +78,12 @@ class Commits:
         self, result: CoordinatorResult, caller: RequestContext, request: OffsetCommitRequest
     ) -> OffsetCommitResponse:
         """Raises WireError when the whole request is refused."""
-        check = self._may_commit(result, caller, request)
+        try:
+            check = self._may_commit(result, caller, request)
+        except WireError as error:
+            if error.code != errors.UNKNOWN_MEMBER_ID or not self._is_from_restore(request):
+                raise
+            check = self._restore_may_commit(request)
         if check is not _anything:
             for topic in request.topics:
                 for partition in topic.partitions:
@@ -161,6 +175,21 @@ class Commits:
         self._rounds.expect(result, group, member)
         return _anything
 
+    def _is_from_restore(self, request: OffsetCommitRequest) -> bool:
+        return names_no_member(request) and all(self._is_restoring(topic.name) for topic in request.topics)
+
+    def _is_restoring(self, topic: str) -> bool:
+        return is_restoring(self._context.image.topic_configs(topic))
+
+    def _restore_may_commit(self, request: OffsetCommitRequest) -> PartitionCheck:
+        """Raise a retriable error while a member still has partitions of a deleted topic, which no description of the
+        group shows. The member's last commit can name that topic, and must not replace the restored offsets."""
+        group, image = self._context.groups[request.group_id], self._context.image
+        members = group.members.values() if isinstance(group, ConsumerGroup) else ()
+        if any(image.topic_by_id(topic_id) is None for member in members for topic_id in member.held):
+            raise WireError(errors.COORDINATOR_LOAD_IN_PROGRESS)
+        return _anything
+
     # Reading.
 
     def fetch(self, asked: OffsetFetchRequestGroup, require_stable: bool) -> OffsetFetchResponseGroup:
@@ -173,13 +202,16 @@ class Commits:
             topics = [(name, self._topic_id(name), list(partitions)) for name, partitions in every]
         else:
             topics = [(topic.name, topic.topic_id, topic.partition_indexes) for topic in asked.topics]
+        may_be_consumer = asked.topics is not None and (require_stable or (group is not None and not group.is_empty))
         return OffsetFetchResponseGroup(
             group_id=asked.group_id,
             topics=[
                 OffsetFetchResponseTopics(
                     name,
                     topic_id,
-                    [self._fetch_one(asked.group_id, name, partition, require_stable) for partition in partitions],
+                    [_withheld(partition) for partition in partitions]
+                    if may_be_consumer and self._is_restoring(name)
+                    else [self._fetch_one(asked.group_id, name, partition, require_stable) for partition in partitions],
                 )
                 for name, topic_id, partitions in topics
             ],

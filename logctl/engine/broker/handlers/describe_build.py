@@ -42,6 +42,7 @@ def handle(broker: Broker, request: Request[DescribeBuildRequest], now_ms: int) 
             stable_ms=broker.clock() - broker.uptime.registered_ms,
             load=_load(broker, now_ms) if request.body.with_load else LoadTotals(),
             closes_topics=True,
+            withholds_offsets=True,
         )
     if voter_id not in broker.metadata.voters.voters.ids:
         raise WireError(errors.BROKER_NOT_AVAILABLE)

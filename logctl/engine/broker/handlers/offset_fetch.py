@@ -4,6 +4,9 @@ Without a list of topics (from version 2 on) all offsets of the group are return
 only (KIP-447): one that a transaction would change is answered UNSTABLE_OFFSET_COMMIT. Version 8 asks for several
 groups, each with its own error; 9 adds the member that asks (KIP-848), 10 names topics by id. A group or an offset that
 does not exist is no error: the offset is -1. The answer waits until the offsets in it are on disk.
+
+Consumers also get UNSTABLE_OFFSET_COMMIT for a topic that logctl is restoring, or COORDINATOR_LOAD_IN_PROGRESS before
+version 7.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from logctl.engine.broker.coordinators.partition import CoordinatorPartition
 from logctl.engine.broker.partition_lookup import topic_name
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.security.acl import AclOperation, AclResource
+from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.offset_fetch import (
     OffsetFetchRequest,
@@ -37,6 +41,7 @@ API_KEY = 9
 VERSIONS = (1, 10)
 
 FIRST_VERSION_WITH_ERROR = 2
+FIRST_VERSION_WITH_STABLE_OFFSETS = 7
 FIRST_VERSION_WITH_GROUPS = 8
 FIRST_VERSION_WITH_TOPIC_IDS = 10
 
@@ -133,7 +138,7 @@ def _formed(request: Request[OffsetFetchRequest], answers: list[OffsetFetchRespo
                         one.committed_offset,
                         one.committed_leader_epoch,
                         one.metadata,
-                        one.error_code,
+                        _known_code(one.error_code, request.version),
                     )
                     for one in topic.partitions
                 ],
@@ -141,6 +146,12 @@ def _formed(request: Request[OffsetFetchRequest], answers: list[OffsetFetchRespo
             for topic in topics
         ],
     )
+
+
+def _known_code(code: int, version: int) -> int:
+    """Return a partition's error code, or a code that clients of this version retry in its place."""
+    is_unknown = code == errors.UNSTABLE_OFFSET_COMMIT and version < FIRST_VERSION_WITH_STABLE_OFFSETS
+    return errors.COORDINATOR_LOAD_IN_PROGRESS if is_unknown else code
 
 
 def refused(request: Request[OffsetFetchRequest], error: WireError) -> OffsetFetchResponse:
