@@ -116,7 +116,8 @@ def _confirmation_needed(plan: Plan, facts: Facts) -> GuardDecision:
             return GuardDecision(GuardVerdict.ASK_NAME, name=name)
         sentence = f"cannot {plan.title} without --confirm; -y is not enough for this change"
         return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
-    if facts.yes or (facts.level == NONE and not risky and not plan.is_taken_over):
+    is_doubtful = plan.is_taken_over or any(part.needs_confirmation for part in (plan, *plan.stages))
+    if facts.yes or (facts.level == NONE and not risky and not is_doubtful):
         return GuardDecision(GuardVerdict.GO)
     if facts.interactive:
         return GuardDecision(GuardVerdict.ASK)

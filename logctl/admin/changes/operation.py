@@ -128,6 +128,8 @@ class Plan(NamedTuple):
     """The plan rests on journal entries of another machine, so it is always shown and confirmed."""
     refusal: LogctlError | None = None
     """Why a part of the request is left out. It gives a dry run its exit code, and is not stored."""
+    needs_confirmation: bool = False
+    """The operator may not have meant this plan, so it is confirmed even if its steps are safe; not stored."""
     state_files: StateFiles | None = None
     stored_in: Literal["file", "journal"] | None = None
     """Where the plan was read from, if it was planned earlier."""

@@ -154,8 +154,10 @@ def restore(
     continue an interrupted restore; no record is written twice.
 
     Details:
-    A group with members and a conflicting schema id are refused. A topic with other records needs --replace, which
+    A group that is reading and a conflicting schema id are refused. A topic with other records needs --replace, which
     first saves those records in the store. A retention limit that would delete restored records at once is raised.
+
+    If a topic is refused, the other topics are restored only after a confirmation, or if --topic gives their names.
 
     --timeout limits each wait.
     """

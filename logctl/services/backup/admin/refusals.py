@@ -20,10 +20,15 @@ def refusal_sentences(refused: Mapping[str, LogctlError]) -> list[str]:
 
 
 class PartialRestore(NamedTuple):
-    """The restore of the `accepted` topics. Its plan keeps the refusals, so that a resumed run reports them too."""
+    """The restore of the `accepted` topics. Its plan keeps the refusals, so that a resumed run reports them too.
+
+    A refusal shows that the cluster is in use, so a missing topic may have been deleted on purpose. The plan therefore
+    needs a confirmation, unless the accepted topics `are_named` exactly.
+    """
 
     accepted: Operation
     refused: Mapping[str, LogctlError]
+    are_named: bool
 
     def check(self) -> None:
         self.accepted.check()
@@ -37,6 +42,7 @@ class PartialRestore(NamedTuple):
             warnings=(*plan.warnings, *sentences),
             aims={_KIND: list(zip(self.refused, sentences, strict=True))},
             refusal=next(iter(self.refused.values())),
+            needs_confirmation=not self.are_named,
         )
 
 

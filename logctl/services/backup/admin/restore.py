@@ -104,7 +104,7 @@ class RestoreRequest(NamedTuple):
         ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
         combined = CombinedOperation(title, (*ready, *access))
         session.deadline.renew()
-        return PartialRestore(combined, refused) if refused else combined
+        return PartialRestore(combined, refused, planned.keys() <= set(self.topics)) if refused else combined
 
     def _topic_plans(
         self, session: Session, store: BackupStore, sources: Sequence[TopicSource], warnings: list[str]
