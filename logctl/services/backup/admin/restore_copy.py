@@ -30,7 +30,19 @@ class RestoredPartition(NamedTuple):
 
     def new_offset(self, committed: int) -> int:
         """Return the offset of the first record from a group's saved offset on, or else the end."""
-        index, earlier = self.records.index_of(committed), self.compared.count
+        return self._offset_of(self.records.index_of(committed))
+
+    def keeps_distances(self, committed: int) -> bool:
+        """Return whether the records from a group's saved offset on have no gaps, neither as saved nor as restored.
+        Commit metadata can name records by their distance from the offset, as Confluent's Parallel Consumer does."""
+        first, end = self.records.index_of(committed), self.records.count
+        if first == end:
+            return True
+        restored_span = self._offset_of(end - 1) + 1 - self._offset_of(first)
+        return end - first == self.records.end_offset - committed == restored_span
+
+    def _offset_of(self, index: int) -> int:
+        earlier = self.compared.count
         return self.compared.offset_of(index) if index < earlier else self.appender.offset_of(index - earlier)
 
 

@@ -53,9 +53,9 @@ from logctl.services.backup.admin.replacing import (
 from logctl.services.backup.admin.restore_advice import bare_replace_command, replace_hint
 from logctl.services.backup.admin.restore_copy import TopicCopy
 from logctl.services.backup.admin.restore_groups import (
+    RestoreConsumers,
     existing_groups,
     move_groups,
-    refuse_members,
     unmoved_groups,
     with_readers,
 )
@@ -107,6 +107,7 @@ class _TopicRestore:
         self._existing = existing_topic(session, self._name)
         self._content = self._read_content()
         self._guard = RestoreGuard(self._cluster, self._name, self._deadline)
+        self._consumers = RestoreConsumers(session, self._name, arguments["groups"], self._guard.protection)
         self._skipped: dict[str, None] = {}
         self._is_unfinished = self._existing is not None and is_unfinished(self._existing)
 
@@ -128,7 +129,7 @@ class _TopicRestore:
             return f"topic {self._name} was already restored"
         if self._is_unfinished:
             self._guard.resume()
-        refuse_members(existing_groups(session, self._arguments["groups"]))
+        self._consumers.refuse_readers(existing)
         if existing is None:
             self._create()
             return (yield from self._write())
@@ -140,6 +141,7 @@ class _TopicRestore:
             if len(existing.partitions) < content.partition_count:
                 refuse_producers(session, existing, content.partition_count, self._guard.protection)
             if state is not TargetState.ALIKE:
+                self._consumers.refuse_readers(existing)  # members may have joined since the first check
                 self._close(existing)
             return (yield from self._write())
         except (OtherRecords, OtherProducer):
@@ -187,6 +189,7 @@ class _TopicRestore:
         """Move the topic's records into a joined point, and leave the topic empty and closed."""
         session, count = self._session, self._content.partition_count
         refuse_producers(session, topic, count, self._guard.protection)
+        self._consumers.refuse_readers(topic)
         try:
             self._guard.seal()
             successor = yield from save_successor(session, self._arguments["store"], self._name)
@@ -203,6 +206,7 @@ class _TopicRestore:
         point_id = self._content.source["base"]
         session.front_end.note(f"saved the old and the new records of topic {self._name} in backup point {point_id}")
         if len(topic.partitions) > count:
+            self._consumers.refuse_members()  # the offsets of a deleted topic are not withheld
             delete_successor(session, topic)
             self._is_unfinished = True
             self._create()
@@ -217,10 +221,11 @@ class _TopicRestore:
         partitions = yield from copy.events(self._guard, may_append=self._is_unfinished)
         groups = move_groups(
             self._session,
-            self._name,
+            topic,
             {name: saved["groups"][name] for name in arguments["groups"]},
-            lambda number, offset: partitions[number].new_offset(offset),
+            partitions,
             overwrites=self._is_unfinished,
+            is_new=self._existing is None,
         )
         if self._is_unfinished:
             self._guard.open(final_changes(arguments))
@@ -228,6 +233,7 @@ class _TopicRestore:
             self._await_settings(final_changes(arguments))
             if self._existing:
                 yield from unmoved_groups(self._session, self._name, arguments["groups"])
+        yield from groups.remains
         for message in self._skipped:
             yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:
@@ -238,7 +244,7 @@ class _TopicRestore:
                 end_offsets=[partition.appender.end_offset for partition in partitions],
             )
         records = counted(sum(partition.records.count for partition in partitions), "record")
-        return f"restored {records} and the offsets of {counted(groups, 'group')} to topic {self._name}"
+        return f"restored {records} and the offsets of {counted(len(groups.names), 'group')} to topic {self._name}"
 
     def _records(self, number: int) -> PartitionRecords:
         return PartitionRecords(self._store, self._content.selected, number, self._on_damage)

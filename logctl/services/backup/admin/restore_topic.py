@@ -40,7 +40,7 @@ from logctl.services.backup.admin.restore_advice import (
     replace_hint,
     replacement_sentence,
 )
-from logctl.services.backup.admin.restore_groups import existing_groups, refuse_members, topic_readers
+from logctl.services.backup.admin.restore_groups import RestoreConsumers, existing_groups, topic_readers
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments, final_changes
 from logctl.services.backup.admin.restore_target import (
@@ -114,7 +114,7 @@ class TopicPlanner:
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
         readers = self._readers() if is_taken_over else {}
         protection = choose_protection(session.cluster, name, session.deadline)
-        self._refuse_consumers(groups | readers, protection)
+        self._check_consumers(groups | readers, protection)
         kept = existing if existing and len(existing.partitions) <= self._content.partition_count else None
         arguments = RestoreArguments(
             store=location,
@@ -141,9 +141,11 @@ class TopicPlanner:
         self._warnings += summary  # -y prints no summary
         return self._plan_of(arguments)
 
-    def _refuse_consumers(self, groups: Collection[str], protection: Protection) -> None:
+    def _check_consumers(self, groups: Mapping[str, str], protection: Protection) -> None:
+        consumers = RestoreConsumers(self._session, self._name, groups, protection)
+        self._warnings += consumers.warnings(groups)
         try:
-            refuse_members(existing_groups(self._session, groups))
+            consumers.check_plan(self._existing, is_copy=self._name != self._source["topic"])
         except Declined as error:
             if not (protection.by_brokers or protection.denied):
                 error.hint += f". Also stop the producers of topic {self._name}, which this cluster cannot keep out"
