@@ -101,6 +101,7 @@ nav:
           - reference/security.md
           - reference/tiered-storage.md
           - reference/backup.md
+          - reference/restore-settings.md
           - reference/closed-topics.md
           - reference/metrics.md
           - reference/files.md

@@ -250,7 +250,8 @@ def restore(
     transactions whose outcome is not in the store, are left out.
 
     Details:
-    The new topic has unlimited retention. The store is only read, and the cluster that wrote it is not needed.
+    The new topic has unlimited retention, unless --config gives limits that keep all records. The store is only read,
+    and the cluster that wrote it is not needed.
 
     Repeat the command to continue an interrupted restore; no record is written twice. A topic with other records is
     refused. --timeout limits each wait, not the whole restore.

@@ -73,7 +73,7 @@ class DeclarationStore(Generic[DeclarationT]):
         table, error = _shared_table(cluster)
         if error:
             cluster.warn_operator(f"the cluster's shared {self._outage_name} cannot be read: {error.message}")
-        entries = [*(self._shared(table) if table else ()), *map(StoredDeclaration, self._local(cluster).values())]
+        entries = [*(self._shared(table) if table else ()), *map(StoredDeclaration, self.local(cluster).values())]
         in_force = (entry for entry in entries if self._is_in_force(entry.declaration))
         return sorted(in_force, key=lambda entry: entry.declaration.name)
 
@@ -85,7 +85,7 @@ class DeclarationStore(Generic[DeclarationT]):
         table, error = _shared_table(cluster, limit)
         if error:
             raise error
-        local = self._local(cluster)
+        local = self.local(cluster)
 
         def find(name: str) -> list[StoredDeclaration[DeclarationT]]:
             entries = [*self._shared(table, [self._key(name)])] if table else []
@@ -152,7 +152,8 @@ class DeclarationStore(Generic[DeclarationT]):
     def _expired(self, table: DocumentTable) -> list[str]:
         return [self._key(entry.name) for entry, _ in self._shared(table) if not self._is_in_force(entry)]
 
-    def _local(self, cluster: Cluster) -> dict[str, DeclarationT]:
+    def local(self, cluster: Cluster) -> dict[str, DeclarationT]:
+        """Return the declarations on this machine, by name."""
         try:
             return self._by_cluster().get(cluster.cluster_id or "", {})
         except NoHome:
@@ -160,7 +161,7 @@ class DeclarationStore(Generic[DeclarationT]):
 
     def _remove_local(self, cluster: Cluster, names: Collection[str]) -> bool:
         """Remove local declarations, and return whether there were any."""
-        if present := self._local(cluster).keys() & names:
+        if present := self.local(cluster).keys() & names:
             self._change_file(cluster.cluster_id, remove=present)
         return bool(present)
 

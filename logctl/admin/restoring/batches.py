@@ -18,9 +18,13 @@ class PlainBatch(NamedTuple):
 
     def new_records(self) -> list[records.NewRecord]:
         """Raises OperationFailed."""
+        return [record for _, record in self.numbered_records()]
+
+    def numbered_records(self) -> list[tuple[int, records.NewRecord]]:
+        """Return each record with its offset. Raises OperationFailed."""
         try:
             found = records.unchecked_records(self.data, self.header)
-            return [records.NewRecord(one.key, one.value, one.headers, one.timestamp) for one in found]
+            return [(one.offset, records.NewRecord(one.key, one.value, one.headers, one.timestamp)) for one in found]
         except WireError as error:
             message = f"the record batch at offset {self.header.base_offset} is malformed: {error}"
             raise OperationFailed(message) from None

@@ -1,16 +1,16 @@
-"""The topic that a restore writes to: its settings meanwhile, and the comparison of the records that it already has."""
+"""The topic that a restore writes to: its defaults, and the comparison of the records that it already has."""
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
-from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
-from logctl.admin.topics.changes import CreateTopicArguments, create
+from logctl.admin.topics.changes import CreateTopicArguments
+from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.span_reader import Portion, SpanReader
 from logctl.client.deadline import Backoff, Deadline
@@ -23,34 +23,21 @@ from logctl.wire.errors import WireError
 from logctl.wire.special_timestamps import LATEST
 
 _FETCH: Final = FetchOptions(3 << 20, 3 << 20, 100, committed=True)
-_USUAL_BATCH_BYTES: Final = 1_048_588
-_REQUEST_BYTES: Final = 100 << 20
-_UNLIMITED: Final = str((1 << 63) - 1)
-_ANY_TIMESTAMP: Final = {"message.timestamp.before.max.ms": _UNLIMITED, "message.timestamp.after.max.ms": _UNLIMITED}
-_ANY_TIMESTAMP_BEFORE_3_6: Final = {"message.timestamp.difference.max.ms": _UNLIMITED}
 
 
 def restored_resource(topic: str) -> Resource:
     return Resource("records", f"of topic {topic}")
 
 
-def timestamp_settings(session: Session, name: str) -> Mapping[str, str]:
-    """The settings with which this cluster accepts records of any time."""
-    trial = CreateTopicArguments(name=name, partitions=1, replication_factor=1, configs=_ANY_TIMESTAMP, assignment=[])
-    refusals = create(session, trial, True).values()
-    is_older = any(error is not None and error.kafka_name == "INVALID_CONFIG" for error in refusals)
-    return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
-
-
-def timestamp_settings_among(known: Collection[str]) -> Mapping[str, str]:
-    """Return `timestamp_settings` for an existing topic, from the names of all its settings."""
-    is_older = _ANY_TIMESTAMP.keys().isdisjoint(known)
-    return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
-
-
-def batch_settings(largest_bytes: int) -> Mapping[str, str]:
-    """Return the settings with which a topic accepts batches of this size."""
-    return {"max.message.bytes": str(max(_USUAL_BATCH_BYTES, min(largest_bytes, _REQUEST_BYTES)))}
+def creation_defaults(cluster: Cluster, topic: CreateTopicArguments, deadline: Deadline) -> dict[str, str]:
+    """Return the values that a new topic would inherit, as far as the cluster reports them. If a policy refuses a topic
+    without settings, the defaults of the topic's own settings stay unknown."""
+    name, counts = topic["name"], (topic["partitions"] or 1, topic["replication_factor"] or -1)
+    for configs in ({}, topic["configs"]):
+        trial = create_topics(cluster, [TopicCreation(name, *counts, configs)], deadline, validate_only=True)
+        if isinstance(created := trial.get(name), CreatedTopic):
+            return {setting: value for setting, value in created.settings.values.items() if setting not in configs}
+    return {}
 
 
 def awaited_topic(cluster: Cluster, name: str, deadline: Deadline, partition_count: int | None = None) -> Topic:
@@ -93,16 +80,26 @@ class TargetRecords:
     """Compares the committed records of a partition between two offsets, up to the first open transaction.
 
     `count`: the records that have matched. `offset`: behind the last of them. `producer`: that of the last batch, if a
-    restore may have written the batch outside a transaction.
+    restore may have written the batch outside a transaction. `is_compacted`: a record also counts as matched if the
+    partition has an unused offset for the record, because the cleaner runs during a restore.
     """
 
-    def __init__(self, cluster: Cluster, place: tuple[str, int], span: tuple[int, int], deadline: Deadline) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        place: tuple[str, int],
+        span: tuple[int, int],
+        deadline: Deadline,
+        *,
+        is_compacted: bool = False,
+    ) -> None:
         self.offset, self.count = span[0], 0
+        self._first_offset, self._is_compacted = span[0], is_compacted
         self.producer: tuple[int, int] | None = None
         self._place = place
         self._batches = self._read(cluster, span, deadline)
         self._ahead: PlainBatch | None = None
-        self._decoded: deque[records.NewRecord] = deque()
+        self._decoded: deque[tuple[int, records.NewRecord]] = deque()
         self._runs = [(0, self.offset)]
         """Index and offset of the first record of each run of consecutive offsets."""
 
@@ -121,18 +118,25 @@ class TargetRecords:
         if not self._decoded:
             found = self._next()
             if _content(found) == _content(wanted):
-                self._advance(wanted.header.count)
+                self._advance(found.header.base_offset, wanted.header.count)
                 return
-            self._decoded.extend(found.new_records())
+            self._decoded.extend(found.numbered_records())
         for record in wanted.new_records():
             if not self._decoded:
-                self._decoded.extend(self._next().new_records())
-            if self._decoded.popleft() != record:
-                raise other_records(self._place, f"the record at offset {self.offset} differs")
-            self._advance(1)
+                self._decoded.extend(self._next().numbered_records())
+            offset, present = self._decoded[0]
+            if present == record:
+                self._decoded.popleft()
+                self._advance(offset, 1)
+            elif self._is_compacted and offset - self._first_offset > self.count:
+                self._advance(min(self.offset, offset - 1), 1)
+            else:
+                raise other_records(self._place, f"the record at offset {offset} differs")
 
-    def _advance(self, count: int) -> None:
-        self.offset += count
+    def _advance(self, offset: int, count: int) -> None:
+        if offset != self.offset:
+            self._runs.append((self.count, offset))
+        self.offset = offset + count
         self.count += count
 
     def _next(self) -> PlainBatch:
@@ -140,10 +144,7 @@ class TargetRecords:
         if found is None or found.header.base_offset < self.offset or not found.header.count:
             raise other_records(self._place, f"the record batches differ at offset {self.offset}")
         header = found.header
-        if header.base_offset > self.offset:
-            self.offset = header.base_offset
-            self._runs.append((self.count, self.offset))
-        is_ours = header.base_sequence == self.offset & SEQUENCE_MASK and not header.is_transactional
+        is_ours = header.base_sequence == header.base_offset & SEQUENCE_MASK and not header.is_transactional
         self.producer = (header.producer_id, header.producer_epoch) if is_ours else None
         return found
 
@@ -159,7 +160,8 @@ class TargetRecords:
         for event in reader.events():
             for data in event.batches if isinstance(event, Portion) else ():
                 try:
-                    yield PlainBatch(records.check_batch(data), data)
+                    if (header := records.check_batch(data)).count or not self._is_compacted:
+                        yield PlainBatch(header, data)
                 except WireError as error:
                     raise OperationFailed(f"partition {number} of topic {topic} is damaged: {error}") from None
 

@@ -9,11 +9,14 @@ request carries one batch.
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections.abc import Mapping
 from struct import Struct
 from typing import Final
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch
+from logctl.admin.restoring.interim import limit_of
 from logctl.admin.restoring.other_producers import OtherProducer, refuse_new_records, refuse_records
+from logctl.admin.restoring.read_back import RecordsAltered, has_other_timestamps
 from logctl.admin.restoring.transaction import RestoreTransaction
 from logctl.client.admin.transactions import producers_of
 from logctl.client.consuming.read_errors import partition_text
@@ -85,16 +88,24 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         self._deadline = deadline
         self._small: list[records.NewRecord] = []
         self._small_bytes = self._small_codec = 0
+        self._merged_bytes = _MERGED_BYTES
+        self._unread: tuple[int, records.BatchHeader] | None = None
+        """The offset and the header of the last acknowledged batch, until that batch is read back."""
+
+    def fit_batches_to(self, values: Mapping[str, str]) -> None:
+        """Merge batches only up to a size that a topic with these settings accepts."""
+        limit = min(limit_of(values, "max.message.bytes"), limit_of(values, "segment.bytes"))
+        self._merged_bytes = min(_MERGED_BYTES, limit // 2)
 
     def append(self, batch: PlainBatch) -> None:
         header = batch.header
-        if header.count > _SMALL_COUNT or header.length > _SMALL_BYTES:
+        new = batch.new_records() if header.count <= _SMALL_COUNT and header.length <= _SMALL_BYTES else []
+        size_bytes = sum(map(record_bytes, new))
+        if not new or size_bytes > self._merged_bytes:
             self._send_merged()
             self._send(batch)
             return
-        new = batch.new_records()
-        size_bytes = sum(map(record_bytes, new))
-        if self._small_bytes + size_bytes > _MERGED_BYTES or header.compression != self._small_codec:
+        if self._small_bytes + size_bytes > self._merged_bytes or header.compression != self._small_codec:
             self._send_merged()
         self._small += new
         self._small_bytes += size_bytes
@@ -127,6 +138,7 @@ class PartitionAppender(BatchSender[EncodedBatch]):
 
     def _commit(self) -> None:
         self._wait_until_queued(0)
+        self._check_timestamps()
         if self._transaction and self._has_begun:
             place, self._has_begun = self._lane.partition, False
             if self._transaction.commit(place, self.end_offset, self._deadline) == self.end_offset + 1:
@@ -188,6 +200,18 @@ class PartitionAppender(BatchSender[EncodedBatch]):
             self._runs.append((self.count, offset))
         self.count += appended.batch.count
         self.end_offset = offset + appended.batch.count
+        self._unread = offset, records.read_header(appended.batch.data)
+        if appended.result.log_append_time_ms > 0:  # Apache Kafka also gives a time for a repeated batch
+            self._check_timestamps()
+
+    def _check_timestamps(self) -> None:
+        unread, self._unread, place = self._unread, None, self._lane.partition
+        if unread and has_other_timestamps(self._cluster, place, *unread, self._deadline):
+            message = f"{self._where} has replaced the timestamps of restored records (message.timestamp.type)"
+            if not self._transaction:
+                raise RecordsAltered(place[0], message)
+            self._transaction.abort(self._deadline)
+            raise OperationFailed(f"{message}, so the restore has aborted its transaction")
 
     def _end_has_changed(self) -> OperationFailed:
         return OperationFailed(
@@ -198,8 +222,16 @@ class PartitionAppender(BatchSender[EncodedBatch]):
     def _refusal(self, refused: BatchRefused[EncodedBatch]) -> LogctlError:
         if refused.code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
             return self._end_has_changed()
-        hint = (
-            f"raise max.message.bytes and segment.bytes of the restored topic to {self._lane.queue[0].size_bytes}, "
-            "and repeat the restore"
-        )
-        return refusal(self._where, refused.code, refused.message, hint if refused.code in TOO_LARGE else "")
+        size_bytes = self._lane.queue[0].size_bytes
+        remedies = {
+            **dict.fromkeys(TOO_LARGE, f"a max.message.bytes and segment.bytes of at least {size_bytes}"),
+            errors.INVALID_TIMESTAMP: "a higher message.timestamp.before.max.ms or message.timestamp.after.max.ms",
+            errors.INVALID_RECORD: "cleanup.policy=delete if a record has no key",
+        }
+        hint = ""
+        if remedy := remedies.get(refused.code):
+            hint = (
+                f"the topic needs {remedy}: repeat `backup restore` with --config NAME=VALUE, or `tier restore` after "
+                "`logctl config set`"
+            )
+        return refusal(self._where, refused.code, refused.message, hint)

@@ -14,7 +14,6 @@ from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.journal.applied import Values
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT
-from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item, noun_of
 from logctl.admin.team.field_values import (
@@ -64,7 +63,7 @@ def compared_resources(declared: Declared, snapshot: Snapshot, temporary: Tempor
         match wanted := item.wanted:
             case DeclaredTopic(is_skipped=False):
                 topic = snapshot.topics.get(wanted.name)
-                if topic and (marker_of(topic.configs or {}) or has_interim_settings(topic.configs or {})):
+                if topic and (marker_of(topic.configs or {}) or temporary.is_restoring(topic)):
                     continue  # its restore or deletion is unfinished
                 kind, values, present = "topic", _declared_topic(wanted, topic), _topic_values(topic, temporary)
                 is_complete, keeping = wanted.configs is not None, partial(_kept_topic, wanted)

@@ -18,7 +18,7 @@ from logctl.admin.plugins import StateSection, declaration
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.restoring.denials import temporary_rules
-from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.unfinished import topics_with_interim_settings
 from logctl.admin.state.acl_folding import folded_acls
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.hooks import StateFormat
@@ -209,8 +209,9 @@ def _topics(
             cluster.warn_operator(f"{topic.unequal_replicas}; the lowest count is exported")
     temporary = read_temporary_settings(cluster)
     documents = [topic_document(_with_own_settings(cluster, topic, temporary)) for topic in topics]
-    for document in documents:
-        if has_interim_settings(document["configs"]):
+    temporary.restoring = topics_with_interim_settings(cluster, deadline)
+    for topic, document in zip(topics, documents, strict=True):
+        if temporary.is_restoring(topic):
             del document["configs"]
             cluster.warn_operator(
                 f"the settings of topic {document['name']} are not exported, because its restore is unfinished"

@@ -9,9 +9,11 @@ from logctl.admin.acls.acls import Grant
 from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.streams_applications import application_topics
+from logctl.admin.journal.declarations import identified_cluster
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
+from logctl.admin.restoring.unfinished import topics_with_interim_settings
 from logctl.admin.state.compared import Compared, declaring_drift, resource_of
 from logctl.admin.state.drift_guard import file_sources, read_last_applied
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
@@ -23,7 +25,7 @@ from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.unfinished_signs import may_have_unfinished_work
 from logctl.admin.team.field_values import SET
-from logctl.admin.team.temporary_settings import read_temporary_settings
+from logctl.admin.team.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
@@ -95,8 +97,10 @@ class ApplyFiles(NamedTuple):
         state = state._replace(moves=moves, set_passwords=self.set_passwords, start_groups=self.start_groups)
         if reads_journal and moves is None:  # a move removes the throttles that earlier moves have left
             state = state._replace(cleanup=leftover_settings(session, declared))
-        if reads_journal or moves:
-            state = state._replace(temporary=read_temporary_settings(session.cluster))
+        temporary = read_temporary_settings(session.cluster) if reads_journal or moves else TemporarySettings()
+        if declared.topics:
+            temporary.restoring = topics_with_interim_settings(identified_cluster(session), session.deadline)
+        state = state._replace(temporary=temporary)
         last = None
         if self.on_drift or state.wants().topics != () or state.wants().resources:
             last = read_last_applied(session, file_sources(self.paths, declared.files, self.parameters), self.on_drift)

@@ -12,7 +12,6 @@ from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.listings.wording import counted, join_names
-from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_undeclared
@@ -99,7 +98,7 @@ def _with_temporary_values(
     """Return the declaration with the temporary values of those settings that will be restored as declared."""
     if wanted.configs is None or not topic.configs:
         return wanted
-    if marker_of(topic.configs) or has_interim_settings(topic.configs):
+    if marker_of(topic.configs) or temporary.is_restoring(topic):
         part.unverified.append(
             f"the settings of topic {topic.name} are neither checked nor applied, because its restore or deletion is "
             "unfinished; see `logctl cluster health`"

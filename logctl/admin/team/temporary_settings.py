@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
@@ -16,6 +16,7 @@ from logctl.admin.compaction.cleaner_settings import (
 from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.moves.lowered_minimum import SETTING, lowerings_in
+from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.topics.trim_policy import open_trims
 from logctl.client.routing import Cluster
 from logctl.wire.primitives import uuid_text
@@ -41,9 +42,11 @@ class Replaced(NamedTuple):
 
 
 class TemporarySettings:
-    """The temporary settings of these plans. `triggers_by_settings`: the cluster has no request for compaction."""
+    """The temporary settings of these plans. `triggers_by_settings`: the cluster has no request for compaction.
+    `restoring`: the topics to which an unfinished restore has given interim settings, according to its entry."""
 
     def __init__(self, records: Sequence[JournalledPlan] = (), *, triggers_by_settings: bool = False) -> None:
+        self.restoring: Collection[str] = ()
         self._triggers, self._trims = triggers_in(records), open_trims(records)
         self._lowerings = lowerings_in(records)
         self._triggers_by_settings = triggers_by_settings
@@ -52,6 +55,10 @@ class TemporarySettings:
     def topics(self) -> set[str]:
         """The topics for which the plans have earlier values."""
         return {*self._triggers, *self._lowerings, *(topic for topic, _ in self._trims)}
+
+    def is_restoring(self, topic: Topic) -> bool:
+        """Return whether a topic that was read with its settings has the interim settings of a restore."""
+        return topic.name in self.restoring or has_interim_settings(topic.configs or {})
 
     def plans_on(self, topic: str) -> list[str]:
         """Return the ids of the plans that have earlier values of the topic."""

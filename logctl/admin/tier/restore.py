@@ -12,22 +12,21 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.restoring.guard import Protection, choose_protection
-from logctl.admin.restoring.interim import KEPT_SETTINGS
+from logctl.admin.restoring.interim import KEPT_SETTINGS, REQUEST_BYTES, TIMESTAMP_LIMITS, UNLIMITED, limit_of
 from logctl.admin.restoring.target import (
     TargetRecords,
-    batch_settings,
+    creation_defaults,
     other_records,
     restored_resource,
-    timestamp_settings,
 )
 from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
-from logctl.admin.tier.restore_run import CopyArguments, check_target, refuse_faults, restore
+from logctl.admin.tier.restore_run import CopyArguments, check_target, lacking_settings, refuse_faults, restore
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import replaced_text, segment_name
-from logctl.admin.topics.changes import CreateTopic
+from logctl.admin.topics.changes import CreateTopic, CreateTopicArguments
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
 from logctl.common.errors import OperationFailed, UsageError
@@ -55,13 +54,15 @@ class RestoreRequest(NamedTuple):
         """Check the arguments without a request to the cluster. Raises UsageError."""
         check_name(self.topic)
         self.create.check()
-        for name, value in KEPT_SETTINGS.items():
-            if self.create.configs.get(name, value) != value:
-                raise UsageError(
-                    f"a restore needs {name}={value} on its target topic {self.create.name}: "
-                    "with another value the cluster could delete or change restored records",
-                    f"change {name} after the restore with `logctl config set`",
-                )
+        self._refuse_settings(())
+
+    def _refuse_settings(self, selections: Sequence[PartitionSelection]) -> None:
+        for setting in lacking_settings({**KEPT_SETTINGS, **self.create.configs}, selections):
+            raise UsageError(
+                f"a restore needs {setting} on its target topic {self.create.name}: "
+                "with another value the cluster could delete or change restored records",
+                "change the setting after the restore with `logctl config set`",
+            )
 
     def resolve(self, session: Session) -> RestoreTopic:
         store = open_named_store(self.url, self.store_settings)
@@ -73,6 +74,7 @@ class RestoreRequest(NamedTuple):
         if not any(selection.ranges for selection in selections):
             message = f"the folder {folder} in the remote store {store.url} has no complete segment to restore"
             raise OperationFailed(message, "check the remote store's URL and the topic id")
+        self._refuse_settings(selections)
         needed = selections[-1].number + 1
         if (self.create.partitions or needed) < needed:
             message = f"--partitions is too low: topic {self.topic} has {needed} or more partitions in the remote store"
@@ -80,9 +82,8 @@ class RestoreRequest(NamedTuple):
         topic = observe(session, self.create.wants()).topics.get(self.create.name)
         protection = choose_protection(session.cluster, self.create.name, session.deadline)
         if topic is None:
-            times = timestamp_settings(session, self.create.name)
-            return RestoreTopic(self, store.url, folder, selections, protection, times)
-        check_target(topic, folder, needed)
+            return RestoreTopic(self, store.url, folder, selections, protection, self._defaults(session, needed))
+        check_target(topic, folder, selections)
         by_number = {selection.number: selection for selection in selections}
         held = ranges(session.cluster, [(topic.name, one.number) for one in topic.partitions], False, session.deadline)
         for place, (_, end) in held.items():
@@ -91,6 +92,17 @@ class RestoreRequest(NamedTuple):
                 self._compare_start(session, store, selection, end)
         session.deadline.renew()
         return RestoreTopic(self, store.url, folder, selections, protection, {}, sum(end for _, end in held.values()))
+
+    def _defaults(self, session: Session, partitions: int) -> dict[str, str]:
+        asked = self.create
+        shape = CreateTopicArguments(
+            name=asked.name,
+            partitions=asked.partitions or partitions,
+            replication_factor=asked.replication_factor,
+            configs=dict(asked.configs),
+            assignment=[],
+        )
+        return creation_defaults(session.cluster, shape, session.deadline)
 
     def _select(self, session: Session, store: ObjectStore, folder: str) -> list[PartitionSelection]:
         names = [segment_name(f"{key}.") for key in self.last_segments]
@@ -146,14 +158,14 @@ class RestoreRequest(NamedTuple):
 
 
 class RestoreTopic(NamedTuple):
-    """`shown_url` has no credentials. `found_records`: what an existing target holds."""
+    """`shown_url` has no credentials. `defaults`: of a new target. `found_records`: what an existing target holds."""
 
     request: RestoreRequest
     shown_url: str
     folder: str
     selections: Sequence[PartitionSelection]
     protection: Protection
-    timestamp_settings: Mapping[str, str]
+    defaults: Mapping[str, str]
     found_records: int = 0
 
     def check(self) -> None:
@@ -203,8 +215,9 @@ class RestoreTopic(NamedTuple):
             return plan
         # A batch is not larger than its segment; the largest is known only when all bytes are read.
         largest = max(part.size_bytes for one in self.selections for part in one.ranges)
-        batches = batch_settings(largest)
-        configs = {**KEPT_SETTINGS, **self.timestamp_settings, **batches, **asked.configs}
+        limits = {**dict.fromkeys(TIMESTAMP_LIMITS, UNLIMITED), "max.message.bytes": min(largest, REQUEST_BYTES)}
+        raised = {name: str(value) for name, value in limits.items() if value > limit_of(self.defaults, name)}
+        configs = {**KEPT_SETTINGS, **raised, **asked.configs}
         partitions = asked.partitions or self.selections[-1].number + 1
         plan = asked._replace(partitions=partitions, configs=configs).plan(snapshot)
         if not self.protection.by_brokers:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
@@ -14,15 +14,16 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.restoring.guard import RestoreGuard
-from logctl.admin.restoring.interim import KEPT_SETTINGS
+from logctl.admin.restoring.interim import KEPT_SETTINGS, limit_of
 from logctl.admin.restoring.other_producers import refuse_new_records
+from logctl.admin.restoring.read_back import SettingsWatch, check_offsets
 from logctl.admin.restoring.target import TargetRecords, awaited_topic, end_offsets, other_records, restored_resource
 from logctl.admin.restoring.writer import PartitionAppender, new_producer
 from logctl.admin.tier.restore_batches import SKIP_HINT, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition
 from logctl.admin.tier.store_access import open_named_store
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed, StalePlan
@@ -45,18 +46,30 @@ class CopyArguments(TypedDict):
     has_faults: bool
 
 
-def check_target(topic: Topic, folder: str, partitions: int) -> None:
+def lacking_settings(configs: Mapping[str, str], selections: Sequence[PartitionSelection]) -> list[str]:
+    """Return the settings that a topic needs in place of its own to keep the selected records unchanged."""
+    times_ms = [part.copies[0].segment.max_timestamp_ms for one in selections for part in one.ranges]
+    age_ms = max((now_ms() - time_ms for time_ms in times_ms if time_ms >= 0), default=0)
+    least = {"retention.ms": age_ms, "retention.bytes": max((one.size_bytes for one in selections), default=0)}
+    return [
+        f"{name}={value}" + (f" (or above {least[name]})" if name in least else "")
+        for name, value in KEPT_SETTINGS.items()
+        if configs.get(name) != value
+        and not (name in least and name in configs and limit_of(configs, name) > least[name])
+    ]
+
+
+def check_target(topic: Topic, folder: str, selections: Sequence[PartitionSelection]) -> None:
     """Raises Declined for an existing topic that cannot take the records."""
     hint = "restore into a new topic with --as NAME"
     if topic.internal:
         raise Declined(f"cannot restore into topic {topic.name}, which is an internal topic", hint)
     if folder == topic_folder(topic.name, topic.topic_id):
         raise Declined(f"cannot restore into topic {topic.name}, which is the source of the segments to restore", hint)
-    if len(topic.partitions) < partitions:
+    if len(topic.partitions) < (partitions := selections[-1].number + 1):
         has = counted(len(topic.partitions), "partition")
         raise Declined(f"topic {topic.name} exists with {has}, but the restore needs {partitions} partitions", hint)
-    configs = topic.configs or {}
-    if lacking := [f"{name}={value}" for name, value in KEPT_SETTINGS.items() if configs.get(name) != value]:
+    if lacking := lacking_settings(topic.configs or {}, selections):
         raise Declined(
             f"topic {topic.name} must have {', '.join(lacking)} to keep restored records unchanged",
             f"{hint}, or restore into an empty topic that you create with {', '.join(lacking)}",
@@ -95,6 +108,7 @@ class _RestoreRun:
         self._done_partitions = self._done_bytes = self._total_bytes = 0
         self._began_s = self._shown_s = time.monotonic()
         self._began_bytes = 0
+        self._watch: SettingsWatch | None = None
 
     def events(self) -> RunningAction:
         resource = restored_resource(self._topic)
@@ -107,6 +121,8 @@ class _RestoreRun:
         except LogctlError as error:
             failure = Cancelled("the restore from remote storage was cancelled") if self._deadline.cancelled else error
             failure.hint = failure.hint or _REPEAT_HINT
+            if self._watch:
+                self._watch.explain(failure)
             return {resource: guard.stopped(failure)}
         finally:
             self._deadline.renew()
@@ -116,7 +132,7 @@ class _RestoreRun:
         guard.resume()
         selections = self._selections()
         self._total_bytes = sum(selection.size_bytes for selection in selections)
-        ends = end_offsets(self._cluster, self._target(), self._deadline)
+        ends = end_offsets(self._cluster, self._target(selections), self._deadline)
         for number in ends.keys() - self._planned.keys():
             if ends[number]:
                 detail = "the store has no records for this partition, so the partition must be empty"
@@ -128,19 +144,21 @@ class _RestoreRun:
             resumptions[selection.number] = yield from self._compare(selection, ends[selection.number])
         total = found = sum(resumption.position.records + resumption.written for resumption in resumptions.values())
         guard.close()
+        topic = self._target(selections)
+        self._watch = SettingsWatch(self._cluster, topic, self._deadline)
         self._began_s, self._began_bytes = time.monotonic(), self._done_bytes
         for selection in selections:
             number = selection.number
             appender = yield from self._write(guard, selection, resumptions[number], ends[number])
             total, ends[number] = total + appender.count, appender.end_offset
             self._done_partitions += 1
-        topic_id = self._topic_id
-        if (
-            end_offsets(self._cluster, self._target(), self._deadline).keys() != ends.keys()
-            or self._topic_id != topic_id
-        ):
+        written = {number: (0, end) for number, end in ends.items()}
+        check_offsets(self._cluster, topic, written, self._deadline, may_expire=False)
+        self._watch.check()
+        self._watch = None
+        if len(awaited_topic(self._cluster, self._topic, self._deadline).partitions) != len(ends):
             raise OperationFailed(
-                f"another client changed topic {self._topic} during the restore: its id or partitions are unexpected",
+                f"another client changed topic {self._topic} during the restore: its partitions are unexpected",
                 "use --as NAME to restore the records into a topic that no producer writes to",
             )
         refuse_new_records(self._cluster, {(self._topic, number): end for number, end in ends.items()}, self._deadline)
@@ -158,9 +176,9 @@ class _RestoreRun:
             refuse_faults(selections)
         return selections
 
-    def _target(self) -> Topic:
+    def _target(self, selections: Sequence[PartitionSelection]) -> Topic:
         topic = awaited_topic(self._cluster, self._topic, self._deadline)
-        check_target(topic, self._folder, max(self._planned) + 1)
+        check_target(topic, self._folder, selections)
         self._topic_id = topic.topic_id
         return topic
 
@@ -208,6 +226,7 @@ class _RestoreRun:
         if not self._skipped or not position.ranges:
             checkpoint.save(position._replace(producer=producer))
         appender, saved_bytes = guard.appender(selection.number, producer, end_offset), self._done_bytes
+        appender.fit_batches_to(self._watch.values if self._watch else {})
         for count, part in enumerate(selection.ranges[position.ranges :], position.ranges + 1):
             for batch in _behind(source.of(part), written if count == position.ranges + 1 else 0):
                 appender.append(batch)
@@ -236,6 +255,8 @@ class _RestoreRun:
     def _progress(self) -> Iterator[Event]:
         if (now_s := time.monotonic()) - self._shown_s < _PROGRESS_S:
             return
+        if self._watch:
+            self._watch.check_if_due()
         self._shown_s, done = now_s, min(self._done_bytes, self._total_bytes)
         copied = done - self._began_bytes
         left_s = (self._total_bytes - done) * (now_s - self._began_s) / copied if copied > 0 else None

@@ -274,10 +274,10 @@ def test_restore_refuses_targets_that_would_mix_or_lose_records(
 ) -> None:
     (made := MadeTopic(tmp_path / "b", "guarded")).put_range(0, 3)
     line = f"tier restore guarded --tier {made.root}"
-    assert "needs retention.ms=-1" in logctl.text(f"{line} --config retention.ms=1d", code=2)
+    assert "needs retention.ms=-1" in logctl.text(f"{line} --config retention.ms=1", code=2)
     logctl("topic create expiring")
     assert "retention.ms=-1" in logctl.text(f"{line} --as expiring", code=5)
-    logctl(line)
+    logctl(f"{line} --config retention.ms=36500d")
     write_values(address, "guarded", [b"foreign"])
     made.put_range(3, 6)
     assert "the record at offset 3 differs" in logctl.text(line, code=5)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy
+from logctl.admin.health.causes.unfinished_restores import restore_causes
 from logctl.admin.journal.team_topics import STATE_TOPIC
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.deadline import Deadline
@@ -43,7 +44,7 @@ class UnfinishedWorkReader:
             self._next_search = Deadline(_ALL_TOPICS_EVERY_S)
         if not session.cluster.offers("CompactPartitions"):
             causes += self._trigger_causes(session, {work.work_id for work in abandoned})
-        return causes + self._closed_causes(session)
+        return causes + self._closed_causes(session) + restore_causes(session)
 
     def _closed_causes(self, session: Session) -> list[Cause]:
         from logctl.admin.health.causes.closed_topics import closed_topic_cause, closed_topics

@@ -109,7 +109,7 @@ def create(
 
 
 @change(
-    actions="backup-topic.restore schema-import.run acl.grant quota.change",
+    actions="backup-topic.restore backup-topic.give_up schema-import.run acl.grant quota.change",
     risk=Risk.DESTRUCTIVE,
     example={"store": "/mnt/backup", "topics": ["orders"], "until": "2h ago", "name": "orders-restored"},
     restricted_by=("topics", "until", "point", "end_offset"),
@@ -147,6 +147,7 @@ def restore(
     acls: Annotated[bool, Argument("Also add all saved ACLs.")] = False,
     quotas: Annotated[bool, Argument("Also set all saved quotas.")] = False,
     skip_damaged: Annotated[bool, Argument("Skip the records of damaged objects, and exit with 4.")] = False,
+    give_up: Annotated[bool, Argument("End an unfinished restore into --topic as it is.")] = False,
 ) -> Unresolved:
     """Create topics from a backup, in any cluster, with their records, settings, groups and schemas.
 
@@ -162,6 +163,7 @@ def restore(
     --timeout limits each wait.
     """
     from logctl.admin.configs.input import plain_settings
+    from logctl.services.backup.admin.giving_up import GiveUpRequest
     from logctl.services.backup.admin.location import StoreOptions
     from logctl.services.backup.admin.restore import RestoreRequest
     from logctl.services.backup.admin.restore_topic import TopicOptions
@@ -169,6 +171,9 @@ def restore(
     given = {setting: value for setting, value in (config or {}).items() if value}
     configs = {**(config or {}), **plain_settings(given)}
     options = TopicOptions(name, replication_factor, configs, not no_groups, skip_damaged)
+    if give_up:
+        others = exclude, until, point, end_offset, replace, no_schemas, acls, quotas, options != TopicOptions()
+        return GiveUpRequest(StoreOptions(store, store_config), topics, any(others))
     return RestoreRequest(
         StoreOptions(store, store_config),
         topics,

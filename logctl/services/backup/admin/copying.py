@@ -116,7 +116,9 @@ class RecordCopy:
         if topic not in self._open:
             self._open[topic] = data_key(topic, self._point_id, next(self._numbers)), []
         (key, parts), data = self._open[topic], b"".join(portion.batches)
-        times_ms = (header.base_timestamp if header.max_timestamp < 0 else header.max_timestamp for header in headers)
+        times_ms = [header.base_timestamp if header.max_timestamp < 0 else header.max_timestamp for header in headers]
+        if "newest_ms" in (saved := self._source.topics[topic]):
+            saved["newest_ms"] = max(saved["newest_ms"], *times_ms)
         extent = Extent(
             object=key,
             position=self._open_bytes[topic],

@@ -39,6 +39,7 @@ from logctl.services.backup.model.points import (
     SavedTopic,
     extents_from,
     extents_of,
+    inherit_newest_time,
     is_compacted,
     new_point_id,
     point_time_ms,
@@ -114,7 +115,7 @@ class PointRun:
         self._store = open_backups(arguments["store"], session, checks_copies=True)
         self._earlier: dict[str, tuple[str, SavedTopic]] = {}
         """By name, the topic's last point and the topic in that point."""
-        self.source = BackupSource(session, arguments["topics"], arguments.get("exclude", ()))
+        self.source = BackupSource(session, self._store, arguments["topics"], arguments.get("exclude", ()))
         self.ranges: dict[TopicPartition, Range] = {}
         self._points: list[Point] = []
         self.format_warnings: list[str] = []
@@ -211,6 +212,7 @@ class PointRun:
             elif earlier and place not in refetched:
                 partition["extents"], start = earlier["extents"], earlier["end_offset"]
                 partition["last_crc"] = earlier["last_crc"] if start == end else -1
+                inherit_newest_time(source.topics[place[0]], self._earlier[place[0]][1])
             if start < end:
                 spans[place] = start, end
         for name, (_, topic) in self._earlier.items() if source.lacks_groups else ():

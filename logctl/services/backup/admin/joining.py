@@ -14,7 +14,6 @@ from typing import Final, NamedTuple, NoReturn
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
-from logctl.admin.restoring.target import batch_settings
 from logctl.client.deadline import now_ms
 from logctl.client.producing.lanes import record_bytes
 from logctl.common.errors import Declined, OperationFailed
@@ -32,6 +31,7 @@ from logctl.services.backup.model.points import (
     SavedTopic,
     extents_from,
     extents_of,
+    inherit_newest_time,
     new_point_id,
     point_time_ms,
     total_bytes,
@@ -59,12 +59,6 @@ class RestoreContent(NamedTuple):
     @property
     def partition_count(self) -> int:
         return len(self.selected.saved["partitions"])
-
-    @property
-    def batch_settings(self) -> Mapping[str, str]:
-        """The settings that admit every batch. A batch that is encoded again may be compressed less well."""
-        sizes = (extent["largest_batch_bytes"] for extent in extents_of([self.selected.saved]))
-        return batch_settings(2 * max(sizes, default=0))
 
 
 def content_of(
@@ -155,7 +149,9 @@ class TopicJoin:
                 f"no known partitioner fits topic {self._name}, so {counted(router.unplaced, 'record')} with new keys "
                 "may lie in other partitions than the later records of those keys"
             )
-        self._add_point({**saved, "partitions": partitions, "groups": groups})
+        joined: SavedTopic = {**saved, "partitions": partitions, "groups": groups}
+        inherit_newest_time(joined, self._successor)
+        self._add_point(joined)
 
     def _old_partition(self, number: int) -> SavedPartition:
         """Return a saved partition up to the offset at which --until ends the partition."""

@@ -13,7 +13,6 @@ from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
 from logctl.client.positions import Range
 from logctl.services.backup.admin.location import StoreLocation
-from logctl.services.backup.admin.restore_target import is_unfinished
 from logctl.services.backup.model.points import SavedTopic
 from logctl.services.backup.model.selection import TopicSource
 from logctl.tier.location import url_of
@@ -72,6 +71,6 @@ def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str |
             f"topic {name} keeps its replication factor {topic.replication_factor}; after the restore, run "
             f"`logctl topic alter {name} --replication-factor {factor}`{setting}"
         )
-    own = {} if is_unfinished(topic) else unmarked(topic.configs or {})
+    own = unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:
         yield f"the saved settings replace {', '.join(lost)} of topic {name}; keep a value with --config NAME=VALUE"

@@ -10,6 +10,8 @@ from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.interim import is_compacting
+from logctl.admin.restoring.read_back import SettingsWatch
 from logctl.admin.restoring.target import TargetRecords, other_records
 from logctl.admin.restoring.writer import PartitionAppender, new_producer
 from logctl.client.positions import list_offsets
@@ -47,17 +49,24 @@ class RestoredPartition(NamedTuple):
 
 
 class TopicCopy:
-    """One pass over a topic. `records_of` returns a new reader of a partition's saved records."""
+    """One pass over a topic. `records_of` returns a new reader of a partition's saved records. Without a `watch`
+    the topic is a finished restore, whose records are only compared."""
 
     def __init__(
-        self, session: Session, topic: Topic, records_of: Callable[[int], PartitionRecords], size_bytes: int
+        self,
+        session: Session,
+        topic: Topic,
+        records_of: Callable[[int], PartitionRecords],
+        size_bytes: int,
+        watch: SettingsWatch | None,
     ) -> None:
+        self._watch, self._values = watch, watch.values if watch else {}
         self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
         self._topic, self._records_of, self._total_bytes = topic, records_of, size_bytes
         self._done_bytes, self._shown_s = 0, time.monotonic()
         self.ranges = partition_ranges(session, topic)
 
-    def events(self, guard: RestoreGuard, *, may_append: bool) -> Generator[Event, None, list[RestoredPartition]]:
+    def events(self, guard: RestoreGuard) -> Generator[Event, None, list[RestoredPartition]]:
         """Complete all partitions. Raises OtherRecords and OtherProducer."""
         note, compared = RestoreNote(self._topic), {}
         for number in range(len(self.ranges)):
@@ -69,9 +78,10 @@ class TopicCopy:
         for number, present in compared.items():
             records = self._records_of(number)
             appender = guard.appender(number, present.producer or (producer_id, epoch), self.ranges[number].end)
+            appender.fit_batches_to(self._values)
             for batch in records.batches():
                 if records.count > present.count:
-                    if not may_append:
+                    if not self._watch:
                         raise used_topic(self._topic, len(compared))
                     appender.append(batch)
                 yield from self._progress("partition", number, len(batch.data))
@@ -88,7 +98,8 @@ class TopicCopy:
             and list_offsets(self._cluster, {place: LATEST}, True, self._deadline)[place] < held.end
         ):
             raise other_records(place, "another producer has an open transaction")
-        present, batches = TargetRecords(self._cluster, place, held, self._deadline), self._records_of(number).batches()
+        present = TargetRecords(self._cluster, place, held, self._deadline, is_compacted=is_compacting(self._values))
+        batches = self._records_of(number).batches()
         while not present.is_exhausted:
             if (batch := next(batches, None)) is None:
                 raise other_records(place, f"the records to restore end at offset {present.offset}")
@@ -100,5 +111,7 @@ class TopicCopy:
         self._done_bytes = min(self._done_bytes + size_bytes, self._total_bytes)
         if time.monotonic() - self._shown_s >= _PROGRESS_S:
             keep_going(self._session)
+            if self._watch:
+                self._watch.check_if_due()
             self._shown_s = time.monotonic()
             yield Progressed(noun, number, len(self.ranges), self._done_bytes, self._total_bytes, is_local=True)

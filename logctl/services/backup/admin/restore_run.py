@@ -1,15 +1,15 @@
 """The step that restores one topic. It can be repeated from any point.
 
-The topic is closed to other producers, and gets interim settings under which the cluster neither deletes nor changes
-records. The records follow, then the groups' offsets, and last the final settings. Records are appended only while the
-topic has the interim settings, and only after all its records were compared with the backup.
+The topic is closed to other producers, gets the interim settings that its records need, and is recorded as unfinished.
+The records follow and are read back, then the groups' offsets, and last the final settings. Records are appended only
+after all the topic's records were compared with the backup.
 
 With --replace, a topic that has other records is first sealed, and joined with the backup in the store (`joining.py`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NotRequired, TypedDict
 
@@ -27,17 +27,19 @@ from logctl.admin.journal.applied import note_replaced_settings
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.closing import places_of
 from logctl.admin.restoring.guard import RestoreGuard
-from logctl.admin.restoring.interim import KEPT_SETTINGS
+from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN, has_interim_settings
 from logctl.admin.restoring.other_producers import OtherProducer
+from logctl.admin.restoring.read_back import RecordsAltered, SettingsWatch, check_offsets, effective_settings
 from logctl.admin.restoring.target import (
     OtherRecords,
     awaited_topic,
     restored_resource,
 )
+from logctl.admin.restoring.unfinished import RestoreLedger
 from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.topics.delete_records import TrimArguments, trim
 from logctl.client.admin.configs import Entity
-from logctl.client.deadline import wait_for
+from logctl.client.deadline import Backoff, now_ms
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.copying import keep_going
@@ -51,7 +53,7 @@ from logctl.services.backup.admin.replacing import (
     save_successor,
 )
 from logctl.services.backup.admin.restore_advice import bare_replace_command, replace_hint
-from logctl.services.backup.admin.restore_copy import TopicCopy
+from logctl.services.backup.admin.restore_copy import RestoredPartition, TopicCopy
 from logctl.services.backup.admin.restore_groups import (
     RestoreConsumers,
     existing_groups,
@@ -60,22 +62,22 @@ from logctl.services.backup.admin.restore_groups import (
     with_readers,
 )
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
+from logctl.services.backup.admin.restore_settings import SettingsChoice, changes_to
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
+    TargetCheck,
     TargetState,
     existing_topic,
     is_unfinished,
     raise_first,
-    target_state,
     used_topic,
 )
 from logctl.services.backup.model.points import extents_of, total_bytes
+from logctl.services.backup.model.retention import raised_limits
 from logctl.services.backup.model.selection import TopicSource
 from logctl.services.backup.model.store import BackupDamaged
 
 RESTORE: Final = "backup-topic.restore"
-_SET_LAST: Final = ("segment.bytes", "compression.type")
-"""With these settings a broker could refuse a batch as too large."""
 
 
 class RestoreArguments(TypedDict):
@@ -88,6 +90,7 @@ class RestoreArguments(TypedDict):
     request: str  # equal for repetitions of a command
     readers: NotRequired[dict[str, str]]  # the type of each of the groups that reads the existing topic
     fills: NotRequired[bool]  # an empty topic gets the saved settings
+    continues: NotRequired[bool]  # so does a topic with only the first records, and no entry of a restore
     replace: NotRequired[bool]
     replace_command: NotRequired[str]
     raised_from: NotRequired[dict[str, str]]  # the retention limits that would have deleted the records
@@ -95,7 +98,7 @@ class RestoreArguments(TypedDict):
 
 def final_changes(arguments: RestoreArguments) -> dict[str, str | None]:
     """Return the changes of settings that end a restore."""
-    return {**dict.fromkeys((*_SET_LAST, *arguments["interim_configs"])), **arguments["topic"]["configs"]}
+    return changes_to(arguments["topic"]["configs"])
 
 
 class _TopicRestore:
@@ -109,7 +112,10 @@ class _TopicRestore:
         self._guard = RestoreGuard(self._cluster, self._name, self._deadline)
         self._consumers = RestoreConsumers(session, self._name, arguments["groups"], self._guard.protection)
         self._skipped: dict[str, None] = {}
-        self._is_unfinished = self._existing is not None and is_unfinished(self._existing)
+        self._ledger = RestoreLedger(self._cluster, self._store.objects)
+        self._is_unfinished = self._existing is not None and is_unfinished(self._existing, self._ledger)
+        self._interim = arguments["interim_configs"]
+        self._watch: SettingsWatch | None = None
 
     def events(self) -> Generator[Event, None, str]:
         """Restore the topic, and return the sentence that reports the result."""
@@ -119,6 +125,9 @@ class _TopicRestore:
             self._guard.interrupted(is_unfinished=self._is_unfinished)
             raise
         except LogctlError as error:
+            if self._watch and self._watch.explain(error):
+                with suppress(LogctlError):  # the other client may have removed the sign
+                    self._record_beginning(awaited_topic(self._cluster, self._name, self._deadline))
             self._guard.stopped(self._with_way_out(error))
             error.args = (error.with_hint(),)  # the report of several topics lists their errors as text, without hints
             raise
@@ -133,8 +142,8 @@ class _TopicRestore:
         if existing is None:
             self._create()
             return (yield from self._write())
-        partitions = [self._records(number) for number in range(content.partition_count)]
-        state = target_state(session, existing, partitions, content.start_offsets)
+        check = TargetCheck(session, existing, self._records, content.start_offsets)
+        state = check.state(content.partition_count, self._ledger, self._guard.protection)
         try:
             if state is TargetState.USED:
                 raise used_topic(existing, content.partition_count)
@@ -145,6 +154,7 @@ class _TopicRestore:
                 self._close(existing)
             return (yield from self._write())
         except (OtherRecords, OtherProducer):
+            self._watch = None
             if not self._replaces:
                 if self._is_unfinished and not marker_of(existing.configs or {}):
                     self._guard.open()  # producers were using the topic before this run
@@ -159,31 +169,66 @@ class _TopicRestore:
         saved = with_readers(content.selected.saved, self._arguments.get("readers", {}))
         return content._replace(selected=content.selected._replace(saved=saved))
 
-    def _interim_configs(self) -> dict[str, str]:
-        early = {name: value for name, value in self._arguments["topic"]["configs"].items() if name not in _SET_LAST}
-        return {**early, **self._arguments["interim_configs"], **self._content.batch_settings}
+    def _interim_configs(self, existing: Topic | None) -> dict[str, str]:
+        """Return all settings of the topic while it is written. The preview has not seen a joined point's records."""
+        topic, content = self._arguments["topic"], self._content
+        if content.source != self._arguments["source"]:
+            choice = SettingsChoice(self._session, topic, existing)
+            needed = choice.interim(self._store, content.selected, topic["configs"], trims=True)
+            self._interim = self._interim | needed | (UNFINISHED_SIGN if has_interim_settings(self._interim) else {})
+        return {**topic["configs"], **self._interim}
 
     def _create(self) -> None:
-        configs = self._guard.before_creation(self._interim_configs())
+        configs = self._guard.before_creation(self._interim_configs(None))
         raise_first(create(self._session, {**self._arguments["topic"], "configs": configs}, False))
-        self._is_unfinished = True
-        self._await_settings(KEPT_SETTINGS)
+        self._begin(configs)
         self._guard.close()
 
     def _close(self, topic: Topic) -> None:
-        """Prepare an existing topic for the records. A restore that continues keeps its producer and its settings."""
-        changes: dict[str, str | None] = {}
+        """Prepare an existing topic for the records. A restore that continues keeps its producer."""
         if not self._is_unfinished or pending_cuts(self._session, topic, self._content):
             RestoreNote(topic).forget()
-            changes = {**dict.fromkeys(_SET_LAST), **self._interim_configs()}
+        changes = changes_to(self._interim_configs(topic))
         try:
             self._guard.close(changes)
         except OtherProducer:
-            self._is_unfinished = True
+            self._begin(changes)
             raise
-        self._is_unfinished = True
-        self._await_settings(KEPT_SETTINGS)
+        self._begin(changes)
         make_room(self._session, topic, self._content)
+
+    def _begin(self, configs: Mapping[str, str | None]) -> None:
+        """Wait for the interim settings, record the restore as unfinished, and watch the settings from then on."""
+        self._is_unfinished = True
+        topic = self._await_settings({name: configs.get(name) for name in RECORD_SETTINGS})
+        self._record_beginning(topic)
+        self._watch = SettingsWatch(self._cluster, topic, self._deadline, self._arguments["topic"]["configs"])
+
+    def _record_beginning(self, topic: Topic) -> None:
+        if not has_interim_settings(topic.configs or {}):
+            final = final_changes(self._arguments)
+            self._ledger.begin(topic, {name: final.get(name) for name in self._interim})
+
+    def _read_back(self, topic: Topic, copy: TopicCopy, partitions: Sequence[RestoredPartition]) -> int:
+        """Check the offsets and the settings, and return how many offsets the topic's planned retention has deleted."""
+        if not self._watch:
+            return 0
+        written = {
+            number: (held.first, partitions[number].appender.end_offset) for number, held in enumerate(copy.ranges)
+        }
+        may_expire = bool(raised_limits(self._content.selected.saved, self._watch.values, now_ms()))
+        expired = check_offsets(self._cluster, topic, written, self._deadline, may_expire=may_expire)
+        self._watch.check()
+        self._watch = None
+        return expired
+
+    def _record_end(self, topic: Topic) -> Iterator[Event]:
+        try:
+            self._ledger.end(topic)
+        except LogctlError as error:
+            message = f"topic {self._name} is complete, but still counts as an unfinished restore: {error.message}"
+            hint = f"with the right to write there, run `logctl backup restore --topic {self._name} --give-up`"
+            yield Remains(warning("restore-not-ended", message, hint), fails=False)
 
     def _replace(self, topic: Topic) -> Iterator[Event]:
         """Move the topic's records into a joined point, and leave the topic empty and closed."""
@@ -217,8 +262,9 @@ class _TopicRestore:
         """Complete the records, set the groups' offsets, and open the topic."""
         arguments, saved = self._arguments, self._content.selected.saved
         topic = awaited_topic(self._cluster, self._name, self._deadline, self._content.partition_count)
-        copy = TopicCopy(self._session, topic, self._records, total_bytes(extents_of([saved])))
-        partitions = yield from copy.events(self._guard, may_append=self._is_unfinished)
+        copy = TopicCopy(self._session, topic, self._records, total_bytes(extents_of([saved])), self._watch)
+        partitions = yield from copy.events(self._guard)
+        expired = self._read_back(topic, copy, partitions)
         groups = move_groups(
             self._session,
             topic,
@@ -227,13 +273,18 @@ class _TopicRestore:
             overwrites=self._is_unfinished,
             is_new=self._existing is None,
         )
-        if self._is_unfinished:
+        if was_unfinished := self._is_unfinished:
             self._guard.open(final_changes(arguments))
             self._is_unfinished = False
+        yield from self._record_end(topic)
+        if was_unfinished:
             self._await_settings(final_changes(arguments))
             if self._existing:
                 yield from unmoved_groups(self._session, self._name, arguments["groups"])
         yield from groups.remains
+        if expired:
+            message = f"the retention of topic {self._name} has already deleted up to {counted(expired, 'record')}"
+            yield Remains(warning("restore-expired", message), fails=True)
         for message in self._skipped:
             yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:
@@ -254,15 +305,28 @@ class _TopicRestore:
             refuse_damage(damage)
         self._skipped[damage.message] = None
 
-    def _await_settings(self, configs: Mapping[str, str | None]) -> None:
-        def is_set() -> bool:
-            snapshot = observe_topics(self._cluster, SnapshotRequest((self._name,), configs=True), self._deadline)
-            return self._name in snapshot.topics and agrees(
-                snapshot.topics[self._name].configs, configs, snapshot.types
-            )
-
+    def _await_settings(self, configs: Mapping[str, str | None]) -> Topic:
+        """Return the topic once it shows these settings, except for those that its brokers do not have."""
+        cluster, deadline, name = self._cluster, self._deadline, self._name
         keep_going(self._session)
-        wait_for(is_set, f"topic {self._name} did not show the settings {', '.join(configs)}", self._deadline)
+        patience, backoff = deadline.at_most(deadline.timeout_s), Backoff()
+        while True:
+            snapshot = observe_topics(cluster, SnapshotRequest((name,), configs=True), deadline)
+            lacking = list(configs)
+            if (topic := snapshot.topics.get(name)) and topic.configs is not None:
+                lacking = [key for key in configs if not agrees(topic.configs, {key: configs[key]}, snapshot.types)]
+                if not lacking or effective_settings(cluster, name, deadline).keys().isdisjoint(lacking):
+                    for key in set(lacking) - self._interim.keys():
+                        cluster.warn_operator(f"this cluster ignores {key} of topic {name}")
+                    return topic
+            backoff.pause(patience)
+            keep_going(self._session)
+            if patience.expired:
+                raise OperationFailed(
+                    f"topic {name} did not show the restore's values of {', '.join(lacking)} {patience.limit}",
+                    "pause any tool that manages the topic's settings; drop a setting that the cluster ignores with "
+                    "--config NAME=",
+                )
 
     def _with_way_out(self, error: LogctlError) -> LogctlError:
         """Add the topic's state, and the command that finishes the restore, to the error's hint."""
@@ -273,12 +337,11 @@ class _TopicRestore:
                 self._session, arguments["store"], arguments["source"], name=new_name
             )
             hints = [replace_hint(self._session.target, command)]
-        elif self._is_unfinished:
+        elif self._is_unfinished and not isinstance(error, RecordsAltered):
             hints.append("`logctl audit resume last` continues the restore")
         if self._is_unfinished:
             hints.append(
-                f"topic {self._name} is an unfinished restore: records and the offsets of groups may be missing, "
-                "and retention and compaction are switched off"
+                f"topic {self._name} is an unfinished restore: records and the offsets of groups may be missing"
             )
         error.hint = "; ".join(filter(None, hints))
         return error
@@ -305,6 +368,14 @@ def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcome
     return {} if dry else _events(session, arguments)
 
 
+def _changes_settings(step: Step, session: Session, topic: Topic) -> bool:
+    """Return whether the step sets the settings of an existing topic whose restore this machine has not begun."""
+    if step.arguments.get("fills") or step.arguments.get("continues"):
+        return True
+    ledger = RestoreLedger(session.cluster, open_backups(step.arguments["store"], session).objects)
+    return is_unfinished(topic, ledger) and not RestoreNote(topic).fields
+
+
 def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
     """Yield the ordinary steps with the lasting effects of a restore, for a site's rules."""
     if (topic := step.arguments.get("topic")) is None:
@@ -313,8 +384,9 @@ def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
     yield Step(create.name, step.sentence, topic)
     if existing and step.arguments.get("replace"):
         yield Step(trim.name, step.sentence, TrimArguments(cuts=[[*place, 0] for place in places_of(existing)]))
-    if existing and (step.arguments.get("fills") or (is_unfinished(existing) and not RestoreNote(existing).fields)):
-        final = {**dict.fromkeys(step.arguments["interim_configs"]), **topic["configs"]}
+    if existing and _changes_settings(step, session, existing):
+        own = existing.configs or {}
+        final = {name: value for name, value in changes_to(topic["configs"]).items() if value or name in own}
         yield Step(change_settings.name, step.sentence, config_arguments(Entity("topic", existing.name), final))
     for name, group in existing_groups(session, step.arguments["groups"]).items():
         yield Step(set_offsets.name, step.sentence, SetOffsetsArguments(group=name, type=group.kind, offsets=[]))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from enum import Enum, auto
 from typing import Any
@@ -13,8 +13,11 @@ from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.restoring.closing import places_of
-from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.guard import Protection
+from logctl.admin.restoring.interim import has_interim_settings, is_compacting
+from logctl.admin.restoring.read_back import effective_settings
 from logctl.admin.restoring.target import OtherRecords, TargetRecords
+from logctl.admin.restoring.unfinished import RestoreLedger
 from logctl.client.positions import Range, ranges
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, LogctlError
@@ -30,6 +33,8 @@ class TargetState(Enum):
     """The topic can be filled."""
     BEGUN = auto()
     """The topic is an unfinished restore that begins with the records to restore."""
+    PARTIAL = auto()
+    """The topic has only the first records to restore, and nothing shows whether its restore has ended."""
     ALIKE = auto()
     """The topic begins with the records to restore, and has its final settings. Its records are only compared."""
     USED = auto()
@@ -69,9 +74,10 @@ def existing_topic(session: Session, name: str) -> Topic | None:
     return snapshot.topics.get(name)
 
 
-def is_unfinished(topic: Topic) -> bool:
-    """Return whether the topic has the settings of a running restore."""
-    return has_interim_settings(topic.configs or {}) and "finished" not in RestoreNote(topic).fields
+def is_unfinished(topic: Topic, ledger: RestoreLedger) -> bool:
+    """Return whether the topic's settings, the journal or the store show a restore that has not ended."""
+    is_begun = has_interim_settings(topic.configs or {}) or bool(ledger.unfinished_among([topic]))
+    return is_begun and "finished" not in RestoreNote(topic).fields
 
 
 def partition_ranges(session: Session, topic: Topic) -> list[Range]:
@@ -79,27 +85,68 @@ def partition_ranges(session: Session, topic: Topic) -> list[Range]:
     return [held for _, held in sorted(ranges(session.cluster, places_of(topic), False, session.deadline).items())]
 
 
-def target_state(
-    session: Session, topic: Topic, partitions: Sequence[PartitionRecords], start_offsets: Mapping[int, int]
-) -> TargetState:
-    """Judge a topic by the first batch of each partition, without the records before `start_offsets`."""
-    if len(topic.partitions) > len(partitions):
-        return TargetState.USED
-    has_records, lacks_records = False, len(topic.partitions) < len(partitions)
-    for number, (first, end) in enumerate(partition_ranges(session, topic)):
-        span = max(first, start_offsets.get(number, 0)), end
-        present = TargetRecords(session.cluster, (topic.name, number), span, session.deadline)
-        if present.is_exhausted:
-            lacks_records = lacks_records or any(partitions[number].batches())
-        elif _begins_with(present, next(partitions[number].batches(), None)):
-            has_records = True
-        else:
+class TargetCheck:
+    """Compares an existing topic with the records to restore, without the topic's records before `start_offsets`.
+    `records_of` returns a new reader of a partition's saved records."""
+
+    def __init__(
+        self,
+        session: Session,
+        topic: Topic,
+        records_of: Callable[[int], PartitionRecords],
+        start_offsets: Mapping[int, int],
+    ) -> None:
+        self._session, self._topic, self._records_of = session, topic, records_of
+        held = enumerate(partition_ranges(session, topic))
+        self._spans = [(max(first, start_offsets.get(number, 0)), end) for number, (first, end) in held]
+        self._is_compacted = is_compacting(effective_settings(session.cluster, topic.name, session.deadline))
+
+    def state(self, partition_count: int, ledger: RestoreLedger, protection: Protection) -> TargetState:
+        topic = self._topic
+        if len(topic.partitions) > partition_count:
             return TargetState.USED
-    if is_unfinished(topic):
-        return TargetState.BEGUN
-    if lacks_records or marker_of(topic.configs or {}):
-        return TargetState.USED if has_records else TargetState.EMPTY
-    return TargetState.ALIKE
+        is_begun = is_unfinished(topic, ledger)
+        state = self._by_first_batches(partition_count, is_begun=is_begun)
+        if is_begun or state is TargetState.EMPTY or protection.by_brokers or len(topic.partitions) < partition_count:
+            return state
+        has_ended = "finished" in RestoreNote(topic).fields or ledger.has_ended(topic)
+        return TargetState.PARTIAL if not has_ended and self._has_only_first_records() else state
+
+    def _by_first_batches(self, partition_count: int, *, is_begun: bool) -> TargetState:
+        has_records, lacks_records = False, len(self._spans) < partition_count
+        for number in range(len(self._spans)):
+            present = self._present(number, is_compacted=is_begun and self._is_compacted)
+            if present.is_exhausted:
+                lacks_records = lacks_records or any(self._records_of(number).batches())
+            elif _begins_with(present, next(self._records_of(number).batches(), None)):
+                has_records = True
+            else:
+                return TargetState.USED
+        if is_begun:
+            return TargetState.BEGUN
+        if lacks_records or marker_of(self._topic.configs or {}):
+            return TargetState.USED if has_records else TargetState.EMPTY
+        return TargetState.ALIKE
+
+    def _has_only_first_records(self) -> bool:
+        """Compare all records. A restore writes the partitions in order, so a stopped restore lacks records of the last
+        partition that has any."""
+        lacks_records = False
+        for number in reversed(range(len(self._spans))):
+            present = self._present(number, is_compacted=self._is_compacted)
+            batches = self._records_of(number).batches()
+            while not present.is_exhausted:
+                keep_going(self._session)
+                if not _begins_with(present, next(batches, None)):
+                    return False
+            lacks_records = lacks_records or any(batches)
+            if present.count and not lacks_records:
+                return False
+        return lacks_records
+
+    def _present(self, number: int, *, is_compacted: bool) -> TargetRecords:
+        session, place = self._session, (self._topic.name, number)
+        return TargetRecords(session.cluster, place, self._spans[number], session.deadline, is_compacted=is_compacted)
 
 
 def _begins_with(present: TargetRecords, batch: PlainBatch | None) -> bool:

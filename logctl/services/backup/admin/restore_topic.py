@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from functools import partial
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -10,26 +11,20 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
 from logctl.admin.changes.state_check import agrees
-from logctl.admin.configs.changes import alter_settings
-from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.units import duration_text, size_text, time_text
+from logctl.admin.listings.units import size_text, time_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.guard import Protection, choose_protection
-from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
+from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN
 from logctl.admin.restoring.target import (
     restored_resource,
-    timestamp_settings,
-    timestamp_settings_among,
 )
-from logctl.admin.topics.changes import CreateTopicArguments, create
-from logctl.client.admin.configs import Entity, describe_settings
+from logctl.admin.restoring.unfinished import RestoreLedger
+from logctl.admin.topics.changes import CreateTopicArguments
 from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
-from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
-from logctl.client.deadline import now_ms
 from logctl.client.names import TEAM_TOPICS
-from logctl.common.errors import AccessDenied, Declined, LogctlError
+from logctl.common.errors import Declined
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
@@ -43,18 +38,19 @@ from logctl.services.backup.admin.restore_advice import (
 from logctl.services.backup.admin.restore_groups import RestoreConsumers, existing_groups, topic_readers
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments, final_changes
+from logctl.services.backup.admin.restore_settings import SettingsChoice, settings_text
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
+    TargetCheck,
     TargetState,
     existing_topic,
+    is_unfinished,
     name_taken,
     partition_ranges,
-    target_state,
     used_topic,
 )
 from logctl.services.backup.admin.until_warnings import until_warnings
 from logctl.services.backup.model.points import extents_of, total_bytes
-from logctl.services.backup.model.retention import raised_limits
 from logctl.services.backup.model.selection import TopicSource
 from logctl.services.backup.model.store import BackupStore
 
@@ -79,6 +75,16 @@ class TopicOptions(NamedTuple):
         }
 
 
+def _other_settings(topic: Topic, final: Mapping[str, str]) -> Iterator[str]:
+    """Yield a warning if a topic that has all its records may have been left with interim settings."""
+    own = (topic.configs or {}).items()
+    if other := {name: value for name, value in own if name in RECORD_SETTINGS and final.get(name) != value}:
+        yield (
+            f"topic {topic.name} has {settings_text(other)}, unlike the backup; if a stopped restore has left that, "
+            f"correct it with `logctl config set --topic {topic.name}`"
+        )
+
+
 class TopicPlanner:
     def __init__(
         self,
@@ -97,7 +103,7 @@ class TopicPlanner:
         self._extents = list(extents_of([self.saved]))
         self._warnings = list(self._content.selected.warnings)
         self.left_out: list[str] = []
-        self._raised_from: dict[str, str] = {}
+        self._ledger = RestoreLedger(session.cluster, store.objects)
 
     def plan(self, location: StoreLocation, request: str = "") -> Plan:
         """Return the plan. Raises Declined if the name is taken or clients must stop first, and OperationFailed."""
@@ -110,30 +116,36 @@ class TopicPlanner:
             self._refuse_other_settings(existing)
             return Plan(f"restore topic {name}", notes=(f"topic {name} was already restored, and is left as it is",))
         command = bare_replace_command(session, location, self._source, **self._options.command_arguments())
-        state = self._checked_state(existing, command) if existing else None
+        protection = choose_protection(session.cluster, name, session.deadline)
+        state = self._checked_state(existing, command, protection) if existing else None
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
         readers = self._readers() if is_taken_over else {}
-        protection = choose_protection(session.cluster, name, session.deadline)
         self._check_consumers(groups | readers, protection)
         kept = existing if existing and len(existing.partitions) <= self._content.partition_count else None
+        topic, choice = self._final_topic(kept)
+        interim = self._interim_configs(choice, topic, protection) if is_taken_over or not existing else {}
         arguments = RestoreArguments(
             store=location,
             source=self._source if existing else self._content.source,
-            topic=self._final_topic(kept),
-            interim_configs=self._interim_configs(),
+            topic=topic,
+            interim_configs=interim,
             groups=sorted(groups | readers),
             skip_damaged=self._options.skip_damaged,
             request=request,
             readers=readers,
             fills=state is TargetState.EMPTY,
+            continues=state is TargetState.PARTIAL,
             replace=self._replaces and existing is not None,
             replace_command=shell_words.to_stored(command),
-            raised_from=self._raised_from,
+            raised_from=choice.raised_from,
         )
         if existing and state is TargetState.USED:
             refuse_producers(session, existing, self._content.partition_count, protection)
         if existing and is_taken_over:
-            self._warnings += in_place_warnings(existing, self.saved, final_changes(arguments))
+            changes = {} if is_unfinished(existing, self._ledger) else final_changes(arguments)
+            self._warnings += in_place_warnings(existing, self.saved, changes)
+        elif existing:
+            self._warnings += _other_settings(existing, topic["configs"])
         self._warnings += self._group_warnings(groups)
         summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
         if protection.by_brokers:
@@ -159,6 +171,11 @@ class TopicPlanner:
             risk = Risk.DESTRUCTIVE
         elif arguments["fills"]:
             sentence += "; the topic exists without records, and is filled"
+        elif arguments["continues"]:
+            sentence += "; the topic has only the first of these records, as after a stopped restore, and gets the rest"
+            risk = Risk.DISRUPTIVE
+        if interim := dict(arguments["interim_configs"].items() - UNFINISHED_SIGN.items()):
+            sentence += f"; until the last record is written: {settings_text(interim)}"
         before = {"partitions": len(existing.partitions)} if existing else None
         changes = [Change(restored_resource(name), None, {BY_STEP: True})]
         if not before or before["partitions"] <= count:  # a resume must accept that a larger topic is deleted
@@ -233,7 +250,7 @@ class TopicPlanner:
                 f"change them with `logctl config set --topic {topic.name}`, or restore with --as NAME",
             )
 
-    def _checked_state(self, topic: Topic, command: str) -> TargetState:
+    def _checked_state(self, topic: Topic, command: str, protection: Protection) -> TargetState:
         """Refuse a topic that plainly cannot take the records. The step compares all records."""
         content, factor = self._content, self._options.replication_factor
         if topic.internal and topic.name not in TEAM_TOPICS:
@@ -250,11 +267,9 @@ class TopicPlanner:
                 f"first run `logctl topic alter {topic.name} --replication-factor {factor}`",
             )
         on_damage = (lambda damage: None) if self._options.skip_damaged else refuse_damage
-        partitions = [
-            PartitionRecords(self._store, content.selected, number, on_damage)
-            for number in range(content.partition_count)
-        ]
-        state = target_state(self._session, topic, partitions, content.start_offsets)
+        records_of = partial(PartitionRecords, self._store, content.selected, on_damage=on_damage)
+        check = TargetCheck(self._session, topic, records_of, content.start_offsets)
+        state = check.state(content.partition_count, self._ledger, protection)
         if state is TargetState.USED and not self._replaces:
             raise used_topic(topic, content.partition_count, replace_hint(self._session.target, command))
         if state is TargetState.ALIKE:
@@ -266,22 +281,27 @@ class TopicPlanner:
         self._session.deadline.renew()
         return state
 
-    def _interim_configs(self) -> dict[str, str]:
-        if self._existing:
-            known = describe_settings(self._session.cluster, Entity("topic", self._name), self._session.deadline)
-            times = timestamp_settings_among([entry.name for entry in known])
-        else:
-            times = timestamp_settings(self._session, self._name)
-        return {**dict.fromkeys(times, INTERIM_TIMESTAMP_LIMIT), **KEPT_SETTINGS, **self._content.batch_settings}
+    def _interim_configs(
+        self, choice: SettingsChoice, topic: CreateTopicArguments, protection: Protection
+    ) -> dict[str, str]:
+        trims = bool(self._content.start_offsets) or (self._replaces and self._existing is not None)
+        interim = choice.interim(self._store, self._content.selected, topic["configs"], trims=trims)
+        return interim | UNFINISHED_SIGN if protection.by_brokers else interim
 
-    def _final_topic(self, kept: Topic | None) -> CreateTopicArguments:
+    def _final_topic(self, kept: Topic | None) -> tuple[CreateTopicArguments, SettingsChoice]:
         """Return the topic as the restore leaves it. `kept`: the existing topic, unless that topic is deleted."""
         saved, name, options = self.saved, self._name, self._options
         factor = options.replication_factor or min(saved["replication_factor"], len(self._session.cluster.brokers))
         factor = kept.replication_factor if kept else factor
-        defaults = self._defaults(factor)
-        configs = {key: value for key, value in saved["effective"].items() if defaults.get(key) != value}
-        configs |= saved["configs"]
+        shape = CreateTopicArguments(
+            name=name,
+            partitions=len(saved["partitions"]),
+            replication_factor=factor or None,
+            configs=saved["configs"],
+            assignment=[],
+        )
+        choice = SettingsChoice(self._session, shape, self._existing)
+        configs = choice.saved_configs(saved)
         if factor < saved["replication_factor"]:
             if not kept:
                 self._warnings.append(
@@ -292,57 +312,9 @@ class TopicPlanner:
         configs = {
             key: value for key, value in {**configs, **options.configs}.items() if options.configs.get(key) != ""
         }
-        configs |= self._raised_limits({**defaults, **configs})
-        topic = CreateTopicArguments(
-            name=name,
-            partitions=len(saved["partitions"]),
-            replication_factor=factor or None,
-            configs=configs,
-            assignment=[],
-        )
-        for error in filter(None, self._validated(topic)):
-            if error.kafka_name == "INVALID_CONFIG":
-                error.hint = "replace a saved setting with --config NAME=VALUE, or drop it with --config NAME="
-            raise error
-        return topic
-
-    def _validated(self, topic: CreateTopicArguments) -> Iterable[LogctlError | None]:
-        """Return the cluster's objections to the final topic."""
-        session = self._session
-        if not self._existing:
-            return create(session, topic, True).values()
-        refusals = alter_settings(
-            session.cluster, {Entity("topic", self._name): topic["configs"]}, session.deadline, True
-        )
-        return [error for error in refusals.values() if not isinstance(error, AccessDenied)]
-
-    def _defaults(self, factor: int) -> Mapping[str, str]:
-        """Return the values that the topic inherits in this cluster, as far as they are reported."""
-        cluster, deadline = self._session.cluster, self._session.deadline
-        # An existing topic may not show the default behind its own value, so a creation is validated in any case.
-        name = f"{self._name[:240]}-defaults" if self._existing else self._name
-        trial = create_topics(cluster, [TopicCreation(name, 1, factor or -1, {})], deadline, validate_only=True)
-        defaults = dict(created.settings.values) if isinstance(created := trial.get(name), CreatedTopic) else {}
-        for entry in describe_settings(cluster, Entity("topic", self._name), deadline) if self._existing else ():
-            if value := inherited(entry) if entry.is_set else entry.value:
-                defaults[entry.name] = value
-        return defaults
-
-    def _raised_limits(self, values: Mapping[str, str]) -> dict[str, str]:
-        """Return a higher value for each retention limit that the records exceed, unless --config gives the limit."""
-        raised = {}
-        for setting, value in raised_limits(self.saved, values, now_ms()).items():
-            limit = f"{setting}={values[setting]}"
-            sentence = f"{limit} would delete restored records of topic {self._name} at once"
-            if setting not in self._options.configs:
-                raised[setting], self._raised_from[setting] = str(value), values[setting]
-                shown = duration_text(value) if setting == "retention.ms" else size_text(value)
-                sentence += (
-                    f", so the topic gets {setting}={value} ({shown}); when the old records may go, run "
-                    f"`logctl config set --topic {self._name} {limit}`"
-                )
-            self._warnings.append(sentence)
-        return raised
+        configs = choice.final(saved, configs, options.configs)
+        self._warnings += choice.warnings
+        return {**shape, "configs": configs}, choice
 
     def _sentence(self, topic: CreateTopicArguments, groups: list[str]) -> str:
         source, records = self._content.source, counted(sum(extent["records"] for extent in self._extents), "record")

@@ -17,6 +17,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.unfinished import RestoreLedger
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
@@ -34,6 +35,7 @@ from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
+from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.plugin import REGISTRY
 from logctl.wire.primitives import uuid_text
 
@@ -44,7 +46,9 @@ class BackupSource:
     """The selected topics of a cluster. `failures` make the point incomplete, `warnings` name records that it lacks,
     and `left_out` names what this cluster or user does not offer."""
 
-    def __init__(self, session: Session, patterns: Sequence[str], exclude: Sequence[str] = ()) -> None:
+    def __init__(
+        self, session: Session, store: BackupStore, patterns: Sequence[str], exclude: Sequence[str] = ()
+    ) -> None:
         self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
         self.topics: dict[str, SavedTopic] = {}
         self.failures: list[str] = []
@@ -68,6 +72,8 @@ class BackupSource:
             chosen = sorted(set(chosen).difference(self.excluded))
             self.left_out.append(f"{join_names(self.excluded, 10)} (--exclude)")
         settings = topic_settings(self._cluster, chosen, self._deadline)
+        present = (snapshot.topics[name] for name in chosen if name in snapshot.topics)
+        self._begun = RestoreLedger(self._cluster, store.objects).unfinished_among(present)
         copies = MirrorCopies(session, [*snapshot.topics, *snapshot.failures], self.warnings)
         for name in chosen:
             described = snapshot.failures.get(name) or settings.get(name)
@@ -83,11 +89,13 @@ class BackupSource:
             self.give_up(topic.name, "a partition has no leader")
             return
         values = unmarked(settings.values)
-        if has_interim_settings(values):
+        if has_interim_settings(values) or topic.name in self._begun:
+            advice = "`logctl cluster health` shows how to finish that restore or give it up"
+            if topic.name in self._begun:
+                advice = f"repeat that restore, or end it with `logctl backup restore --topic {topic.name} --give-up`"
             self.unfinished.append(topic.name)
             self.warnings.append(
-                f"topic {topic.name} is an unfinished restore, so restores prefer its earlier points; "
-                "`logctl cluster health` shows how to finish that restore or give it up"
+                f"topic {topic.name} is an unfinished restore, so restores prefer its earlier points; {advice}"
             )
         self.topics[topic.name] = SavedTopic(
             id=topic.id_text,
@@ -97,6 +105,7 @@ class BackupSource:
             service="",
             partitions=[SavedPartition(history="", end_offset=0, last_crc=-1, extents=[]) for _ in topic.partitions],
             groups={},
+            newest_ms=-1,
         )
 
     def give_up(self, topic: str, reason: str) -> None:

@@ -39,7 +39,8 @@ class SavedGroup(TypedDict):
 
 class SavedTopic(TypedDict):
     """`configs` are set on the topic. `effective` has the settings that decide which records are kept, also where they
-    are the brokers' defaults. `service`: why the topic counts as a service's state, or ''."""
+    are the brokers' defaults. `service`: why the topic counts as a service's state, or ''. `newest_ms`: no record
+    has a later timestamp; absent if a release up to 0.6.0 has saved some of the records."""
 
     id: str
     replication_factor: int
@@ -48,6 +49,7 @@ class SavedTopic(TypedDict):
     service: str
     partitions: list[SavedPartition]
     groups: dict[str, SavedGroup]
+    newest_ms: NotRequired[int]
 
 
 class PointIndex(TypedDict):
@@ -127,6 +129,14 @@ def extents_from(extents: Iterable[Extent], offset: int) -> list[Extent]:
         for extent in extents
         if extent["end_offset"] > offset
     ]
+
+
+def inherit_newest_time(topic: SavedTopic, other: SavedTopic) -> None:
+    """Make `newest_ms` cover the records that the topic takes from another saved topic."""
+    if "newest_ms" in topic and "newest_ms" in other:
+        topic["newest_ms"] = max(topic["newest_ms"], other["newest_ms"])
+    else:
+        topic.pop("newest_ms", None)
 
 
 def is_compacted(topic: SavedTopic) -> bool:

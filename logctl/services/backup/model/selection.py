@@ -15,6 +15,7 @@ from logctl.services.backup.model.points import (
     SavedTopic,
     extents_from,
     extents_of,
+    inherit_newest_time,
     is_compacted,
     point_time_ms,
 )
@@ -128,6 +129,7 @@ def _joined_points(source: TopicSource, index_of: Callable[[str], PointIndex]) -
             f"--point {source['base']} without --until gives the state at that point"
         )
     joined: SavedTopic = {**base, "partitions": partitions, "groups": _joined_groups(base, following)}
+    inherit_newest_time(joined, following)
     cut_from = {number: partition["end_offset"] for number, partition in enumerate(base["partitions"])}
     return SelectedTopic(joined, until_ms, cut_from, warnings)
 

@@ -1,0 +1,200 @@
+"""A restore sets only what its records need, notices other clients' changes, and can be finished on any machine."""
+
+import shlex
+from contextlib import closing, contextmanager
+from unittest.mock import patch
+
+import pytest
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from support.change_laws.operator import Crash, Operator
+from support.clients import PATIENCE_S
+from support.clients.backups import read_topic
+from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, only
+from support.waiting import wait_until
+
+from logctl.admin.restoring.guard import RestoreGuard
+from logctl.admin.restoring.interim import KEPT_SETTINGS, UNFINISHED_SIGN
+from logctl.client.deadline import now_ms
+from logctl.tier.folder_store import FolderStore
+from logctl.tier.store import StoreFault
+
+DAY_MS = 86_400_000
+APPEND_TIME = "message.timestamp.type=LogAppendTime"
+
+
+class Site:
+    """A topic of two partitions, a store, and operators on several machines. `@` stands for the topic."""
+
+    def __init__(self, address, topic, folder):
+        self.address, self.topic, self._folder = address, topic, folder
+        self.admin = AdminClient({"bootstrap.servers": address})
+        (folder / "store").mkdir()
+        self.save, self.restore = (
+            f"backup {verb} --store {folder}/store --topic @ -y" for verb in ("create", "restore")
+        )
+
+    def __call__(self, line, code=0, machine="first"):
+        result = Operator(self._folder / machine, self.address).run(line.replace("@", self.topic))
+        assert result.code == code, result.out + result.err
+        return result
+
+    def lose(self, *settings, later="", keys="abc", age_ms=DAY_MS):
+        """Create, fill, save and delete the topic. `later`: settings that follow the records. `-` is no key."""
+        self("topic create @ --partitions 2 " + " ".join(f"--config {setting}" for setting in settings))
+        with closing(Producer({"bootstrap.servers": self.address, "batch.num.messages": 1})) as producer:
+            producer.list_topics(self.topic, PATIENCE_S)
+            for number in range(2):
+                for index, key in enumerate(keys):
+                    producer.produce(
+                        self.topic, b"%300d" % index, key.strip("-") or None, number, timestamp=now_ms() - age_ms
+                    )
+            assert not producer.flush(PATIENCE_S)
+        if later:
+            self(f"config set --topic @ {later} -y")
+        self.saved = self.state()
+        self(self.save)
+        self("topic delete @ -y")
+
+    def settings(self):
+        return self("topic describe @ -o json").json["topics"][0]["configs"]
+
+    def state(self):
+        return self.settings(), read_topic(self.address, self.topic)
+
+    def alter(self, name, value):
+        """Change a setting as another tool does."""
+        edit = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
+        resource = ConfigResource("topic", self.topic, incremental_configs=[edit])
+        self.admin.incremental_alter_configs([resource])[resource].result(PATIENCE_S)
+        wait_until(lambda: self.admin.describe_configs([resource])[resource].result()[name].value == value, name)
+
+    def crash(self):
+        def crash():
+            raise Crash
+
+        with between_partitions(crash), pytest.raises(Crash):
+            self(self.restore)
+
+    def causes(self):
+        [health] = Operator(self._folder / "first", self.address).run("cluster health -o json").json["clusters"]
+        return [cause for cause in health["causes"] if cause["subject"] == f"topic {self.topic}"]
+
+
+@contextmanager
+def between_partitions(function):
+    appender = RestoreGuard.appender
+
+    def disturbed(guard, number, *arguments):
+        if number == 1:
+            function()
+        return appender(guard, number, *arguments)
+
+    with patch.object(RestoreGuard, "appender", disturbed):
+        yield
+
+
+@pytest.fixture
+def site(cluster, fresh, tmp_path, monkeypatch):
+    monkeypatch.setattr("logctl.admin.restoring.guard._WATCH_S", 0.001)
+    yield (site := Site(cluster.bootstrap, fresh("restored"), tmp_path))
+    site("topic delete @ --if-exists -y")
+
+
+@ONE_NODE
+def test_records_come_back_that_the_final_settings_would_refuse(site):
+    limit = "message.timestamp.after.max.ms"
+    later = f"{limit}=1000 max.message.bytes=200 cleanup.policy=compact {APPEND_TIME}"
+    site.lose(f"{limit}=9d", later=later, keys="-ab", age_ms=-DAY_MS)
+    site(site.restore)
+    assert site.state() == site.saved
+
+
+@ONE_NODE
+def test_a_changed_setting_fails_the_restore_and_is_named(site):
+    site.lose("retention.ms=7d")
+    with between_partitions(lambda: site.alter("retention.ms", "500000000")):
+        assert "retention.ms from 604800000 to 500000000" in site(site.restore, 1).err
+    site(site.restore)
+    assert site.state() == site.saved
+
+
+@ONE_NODE
+def test_replaced_timestamps_fail_the_restore(site, cluster):
+    site.lose(APPEND_TIME)
+    with between_partitions(lambda: site.alter(*APPEND_TIME.split("="))):
+        error = site(site.restore, 1).err
+    assert "has replaced the timestamps" in error
+    assert "from CreateTime to LogAppendTime" in error
+    if cluster.name == OURS:
+        site("topic delete @ -y")
+    site(site.restore)
+    assert site.state() == site.saved
+
+
+@ONE_NODE
+def test_lost_records_fail_the_restore_although_the_settings_look_right(site):
+    site.lose()
+    cut = TopicPartition(site.topic, 0, 2)
+    with between_partitions(lambda: [done.result() for done in site.admin.delete_records([cut]).values()]):
+        assert "has lost restored records" in site(site.restore, 1).err
+
+
+@only(APACHE)
+def test_the_store_shows_other_machines_an_unfinished_restore(site):
+    site.lose("cleanup.policy=compact", "max.message.bytes=800", age_ms=400 * DAY_MS)
+    site.crash()
+    assert site.settings() == site.saved[0]
+    assert "unfinished restore" in site(site.save, machine="job").err
+    site(site.restore, machine="second")
+    assert site.state() == site.saved
+    assert "unfinished restore" not in site(site.save).err
+
+
+@only(APACHE)
+def test_another_machine_continues_from_a_read_only_store_after_a_confirmation(site):
+    site.lose(APPEND_TIME)
+    with patch.object(FolderStore, "put", side_effect=StoreFault("read-only")):
+        site.crash()
+        site(site.restore.removesuffix(" -y"), 5, "second")
+        site(site.restore, machine="second")
+    assert site.state() == site.saved
+
+
+@only(APACHE)
+def test_a_finished_restore_of_the_first_records_is_not_continued(site):
+    site.lose()
+    site(f"{site.restore} --end-offset 1=1")
+    site(site.restore, 5, "second")
+
+
+@only(APACHE)
+def test_health_shows_how_to_give_up(site):
+    site.lose(APPEND_TIME)
+    site.crash()
+    assert "CreateTime" not in site("state export --kind topics --topic @").out
+    [cause] = site.causes()
+    for remedy in cause["remedies"][1:]:
+        site(shlex.join([*shlex.split(remedy["command"])[1:], "-y"]))
+    assert (site.causes(), site.settings()) == ([], site.saved[0])
+    assert "unfinished restore" not in site(site.save, machine="job").err
+
+
+@only(APACHE)
+def test_a_restore_with_the_interim_settings_of_0_6_0_is_finished(site):
+    site.lose("cleanup.policy=compact")
+    with patch("logctl.services.backup.admin.restore_topic.SettingsChoice.interim") as interim:
+        interim.return_value = KEPT_SETTINGS | UNFINISHED_SIGN
+        site.crash()
+    site(site.restore.removesuffix(" -y"), machine="second")
+    assert site.state() == site.saved
+
+
+@only(OURS)
+def test_a_restore_is_continued_after_a_compaction(site):
+    site.lose("cleanup.policy=compact", "max.message.bytes=800", keys="aabcb")
+    site.crash()
+    site("compact trigger @ -y")
+    site(site.restore, machine="second")
+    (_, present), (_, saved) = site.state(), site.saved
+    assert (present[0], present[1]) == ([saved[0][index] for index in (1, 3, 4)], saved[1])
