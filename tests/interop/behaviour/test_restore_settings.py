@@ -16,6 +16,8 @@ from support.waiting import wait_until
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import KEPT_SETTINGS, UNFINISHED_SIGN
 from logctl.client.deadline import now_ms
+from logctl.common.errors import OperationFailed
+from logctl.services.backup.admin import restore_settings
 from logctl.tier.folder_store import FolderStore
 from logctl.tier.store import StoreFault
 
@@ -108,6 +110,26 @@ def test_records_come_back_that_the_final_settings_would_refuse(site):
     site.lose(f"{limit}=9d", later=later, keys="-ab", age_ms=-DAY_MS)
     site(site.restore)
     assert site.state() == site.saved
+
+
+@only(OURS)
+@pytest.mark.parametrize(("days", "age_days", "final_days"), [(30, 29.5, 30), (25, 26, 27), (30, 31, None)])
+def test_the_plan_keeps_within_a_cap_on_retention(site, monkeypatch, days, age_days, final_days):
+    def capped(session, topic, dry):
+        is_allowed = 0 <= int(topic["configs"]["retention.ms"]) <= 30 * DAY_MS
+        return {topic["name"]: None if is_allowed else OperationFailed("at most 30 days")}
+
+    with patch("logctl.services.backup.admin.restore_settings.now_ms", lambda: now_ms() + int(age_days * DAY_MS)):
+        site.lose(f"retention.ms={days}d", age_ms=0)
+        monkeypatch.setattr(restore_settings, "create", capped)
+        line = f"{site.restore} --dry-run -o json"
+        if final_days is None:
+            option = f"--config retention.ms={days * DAY_MS}"
+            assert option in site(f"{site.restore} --dry-run", 1).err
+            line += f" {option}"
+        [step] = site(line).json["steps"]
+    assert int(step["arguments"]["topic"]["configs"]["retention.ms"]) // DAY_MS == (final_days or days)
+    assert step["arguments"]["interim_configs"] == UNFINISHED_SIGN
 
 
 @ONE_NODE

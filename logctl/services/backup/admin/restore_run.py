@@ -125,9 +125,7 @@ class _TopicRestore:
             self._guard.interrupted(is_unfinished=self._is_unfinished)
             raise
         except LogctlError as error:
-            if self._watch and self._watch.explain(error):
-                with suppress(LogctlError):  # the other client may have removed the sign
-                    self._record_beginning(awaited_topic(self._cluster, self._name, self._deadline))
+            self._name_changed_settings(error)
             self._guard.stopped(self._with_way_out(error))
             error.args = (error.with_hint(),)  # the report of several topics lists their errors as text, without hints
             raise
@@ -153,8 +151,8 @@ class _TopicRestore:
                 self._consumers.refuse_readers(existing)  # members may have joined since the first check
                 self._close(existing)
             return (yield from self._write())
-        except (OtherRecords, OtherProducer):
-            self._watch = None
+        except (OtherRecords, OtherProducer) as error:
+            self._name_changed_settings(error)
             if not self._replaces:
                 if self._is_unfinished and not marker_of(existing.configs or {}):
                     self._guard.open()  # producers were using the topic before this run
@@ -200,7 +198,7 @@ class _TopicRestore:
     def _begin(self, configs: Mapping[str, str | None]) -> None:
         """Wait for the interim settings, record the restore as unfinished, and watch the settings from then on."""
         self._is_unfinished = True
-        topic = self._await_settings({name: configs.get(name) for name in RECORD_SETTINGS})
+        topic = self._await_settings({name: configs[name] for name in RECORD_SETTINGS if name in configs})
         self._record_beginning(topic)
         self._watch = SettingsWatch(self._cluster, topic, self._deadline, self._arguments["topic"]["configs"])
 
@@ -208,6 +206,13 @@ class _TopicRestore:
         if not has_interim_settings(topic.configs or {}):
             final = final_changes(self._arguments)
             self._ledger.begin(topic, {name: final.get(name) for name in self._interim})
+
+    def _name_changed_settings(self, error: LogctlError) -> None:
+        """End the watch of the settings, and add what another client has changed to the error."""
+        watch, self._watch = self._watch, None
+        if watch and watch.explain(error) and has_interim_settings(self._interim):
+            with suppress(LogctlError):  # that client may have removed the sign of an unfinished restore
+                self._record_beginning(awaited_topic(self._cluster, self._name, self._deadline))
 
     def _read_back(self, topic: Topic, copy: TopicCopy, partitions: Sequence[RestoredPartition]) -> int:
         """Check the offsets and the settings, and return how many offsets the topic's planned retention has deleted."""
@@ -312,7 +317,7 @@ class _TopicRestore:
         patience, backoff = deadline.at_most(deadline.timeout_s), Backoff()
         while True:
             snapshot = observe_topics(cluster, SnapshotRequest((name,), configs=True), deadline)
-            lacking = list(configs)
+            lacking = list(configs) or ["its settings"]
             if (topic := snapshot.topics.get(name)) and topic.configs is not None:
                 lacking = [key for key in configs if not agrees(topic.configs, {key: configs[key]}, snapshot.types)]
                 if not lacking or effective_settings(cluster, name, deadline).keys().isdisjoint(lacking):
