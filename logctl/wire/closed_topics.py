@@ -24,14 +24,21 @@ WITHHELD_OFFSET: Final = -1000
 """Accompanies the error for a withheld offset. If its assignment changes during the request, librdkafka uses the offset
 despite the error: -1 would apply auto.offset.reset, whereas this value, its OFFSET_STORED, repeats the request."""
 SEAL_SETTINGS: Final = {"max.message.bytes": "78", "compression.type": "gzip"}
-"""A transaction marker has 78 bytes and must pass, or Apache Kafka could not end the transaction. Brokers compress no
+"""Closes a topic on other brokers, which get no marker.
+
+A transaction marker has 78 bytes and must pass, or Apache Kafka could not end the transaction. Brokers compress no
 marker, and every batch of records is larger than that with gzip."""
 
 
 def is_marked(configs: Mapping[str, str]) -> bool:
-    """Return whether a topic with these settings is closed or sealed."""
+    """Return whether a topic with these settings has a marker."""
     digits = configs.get(MARKER_SETTING, "")
     return len(digits) == 19 and digits.isdecimal() and int(digits) in MARKER_VALUES
+
+
+def is_sealed(configs: Mapping[str, str]) -> bool:
+    """Return whether a topic has the size limit of a seal. A cluster may have ignored the seal's compression.type."""
+    return configs.get("max.message.bytes") == SEAL_SETTINGS["max.message.bytes"]
 
 
 def is_restoring(configs: Mapping[str, str]) -> bool:

@@ -2,6 +2,9 @@
 
 The 19 digits are: 8, the kind (1), compression.type (1), max.message.bytes (10) and flush.ms (6). Zero stands for a
 setting that the topic inherits. So any machine can reopen the topic with its own settings.
+
+Only logctl brokers get a marker. Other brokers get a seal, whose earlier values `admin/topics/seals.py` stores. Release
+0.6.0 marked its seals too, and only those markers use the digits of compression.type and max.message.bytes.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
 from logctl.common.errors import Unsupported
-from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked
+from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked, is_sealed
 
 Purpose = Literal["restore", "deletion"]
 Closure = Literal["closed", "sealed", "draining"]
@@ -29,17 +32,34 @@ _NEVER_CODE: Final = 999_999
 
 
 class Marker(NamedTuple):
-    """`own`: the topic's own value of each replaced setting, or None if the topic inherits the setting."""
+    """`own`: the topic's own value of each replaced setting, or None if the topic inherits the setting. `purpose` is
+    None for a seal whose purpose and earlier values are unknown."""
 
-    purpose: Purpose
+    purpose: Purpose | None
     closure: Closure
     own: Mapping[str, str | None]
 
+    @property
+    def purpose_text(self) -> str:
+        return self.purpose or "deletion or restore"
+
+    @property
+    def error_name(self) -> str:
+        return "MESSAGE_TOO_LARGE" if self.closure == "sealed" else "NOT_ENOUGH_REPLICAS"
+
+    def explanation(self, topic: str) -> str:
+        """Return why the topic refuses writes, and what to do."""
+        return (
+            f"topic {topic} is closed for its {self.purpose_text}, so producers get {self.error_name}; "
+            "if that command has stopped, `logctl cluster health` shows how to finish it or reopen the topic"
+        )
+
 
 def marker_of(configs: Mapping[str, str]) -> Marker | None:
-    """Return the marker among the settings of a topic."""
+    """Return the marker or the seal among the settings of a topic."""
     if not is_marked(configs):
-        return None
+        replaced = (name for name, value in SEAL_SETTINGS.items() if configs.get(name) == value)
+        return Marker(None, "sealed", dict.fromkeys(replaced)) if is_sealed(configs) else None
     digits = configs[MARKER_SETTING]
     purpose, closure = _KINDS[int(digits[1]) - 1]
     codec, size, flush = int(digits[2]), int(digits[3:13]), int(digits[13:])
@@ -50,27 +70,23 @@ def marker_of(configs: Mapping[str, str]) -> Marker | None:
     return Marker(purpose, closure, own)
 
 
-def unmarking(configs: Mapping[str, str]) -> Mapping[str, str | None]:
-    """Return the changes that remove a topic's marker and seal."""
-    return marker.own if (marker := marker_of(configs)) else {}
+def unmarked(configs: Mapping[str, str], marker: Marker | None = None) -> dict[str, str]:
+    """Return a topic's settings without a marker and a seal. `marker`: a seal with its stored values."""
+    marker = marker or marker_of(configs)
+    return {name: value for name, value in {**configs, **(marker.own if marker else {})}.items() if value is not None}
 
 
-def unmarked(configs: Mapping[str, str]) -> dict[str, str]:
-    """Return a topic's settings as they are without a marker and a seal."""
-    return {name: value for name, value in {**configs, **unmarking(configs)}.items() if value is not None}
-
-
-def marked(configs: Mapping[str, str], purpose: Purpose, closure: Closure = "closed") -> dict[str, str]:
-    """Return a topic's settings with a marker. Raises Unsupported if the marker cannot keep the topic's own values."""
-    own, is_sealed = unmarked(configs), closure == "sealed"
-    replaced = own if is_sealed else {}
-    flush, codec = own.get(MARKER_SETTING), replaced.get("compression.type")
-    if codec not in _CODECS or (flush != _NEVER and _encoded(flush) >= _NEVER_CODE):
-        name = MARKER_SETTING if codec in _CODECS else "compression.type"
-        raise Unsupported(f"a topic with {name}={own[name]} cannot be closed to producers", f"unset {name} first")
-    kind, size = _KINDS.index((purpose, closure)) + 1, _encoded(replaced.get("max.message.bytes"))
-    digits = f"8{kind}{_CODECS.index(codec)}{size:010}{_NEVER_CODE if flush == _NEVER else _encoded(flush):06}"
-    return {**own, **(SEAL_SETTINGS if is_sealed else {}), MARKER_SETTING: digits}
+def marked(
+    configs: Mapping[str, str], purpose: Purpose, closure: Literal["closed", "draining"] = "closed"
+) -> dict[str, str]:
+    """Return a topic's settings with a marker. Raises Unsupported if the marker cannot keep the topic's flush.ms."""
+    own = unmarked(configs)
+    flush = own.get(MARKER_SETTING)
+    if flush != _NEVER and _encoded(flush) >= _NEVER_CODE:
+        message = f"a topic with {MARKER_SETTING}={flush} cannot be closed to producers"
+        raise Unsupported(message, f"unset {MARKER_SETTING} first")
+    kind = _KINDS.index((purpose, closure)) + 1
+    return {**own, MARKER_SETTING: f"8{kind}{_NEVER_CODE if flush == _NEVER else _encoded(flush):017}"}
 
 
 def _encoded(value: str | None) -> int:

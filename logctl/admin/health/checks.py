@@ -66,6 +66,7 @@ CHECKS: Final[dict[str, Check]] = {
     "stray-folders": Check(("damage",), partition_checks.stray_folders, ("topics", "log_dirs")),
     "mixed-builds": Check(("builds",), build_checks.mixed_builds, ("quorum", "fenced")),
     "unequal-replicas": Check(("topics",), partition_checks.unequal_replicas, ("moves",)),
+    "closed-topics": Check(("topics", "closed"), partition_checks.closed_topics),
 }
 
 

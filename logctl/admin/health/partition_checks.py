@@ -28,6 +28,13 @@ def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[
     yield from _by_topic(view, lambda _, one: one.leader is None, FindingSeverity.CRITICAL, "without a leader", hint)
 
 
+def closed_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    for topic in view.closed_topics:
+        if refusals := "; ".join(topic.refusals()):
+            hint = f"finish the {topic.purpose}, or reopen the topic: `logctl cluster health` shows the commands"
+            yield finding_of(FindingSeverity.CRITICAL, f"topic {topic.name}", refusals, hint)
+
+
 def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     """Yield a warning for each loss of records, and for each broker a note about its other stray folders."""
     hint = "recover the records that you need (docs/guides/power-cut.md); removing the folder ends this finding"

@@ -21,6 +21,7 @@ A `ClusterView` is put together from parts, each of which costs a request or one
                work. Fenced brokers are asked too. Only logctl has this API
     transactions  ListOffsets of all partitions; where the last stable offset is behind, the transaction at that offset
     builds     DescribeBuild of every broker and, through the brokers, of the other voters. Only logctl has this API
+    closed     settings of all topics, and denying ACLs: what stopped restores and deletions have left
     tiers      settings of all topics, only in a cluster with the metadata topic of tiered storage. No check needs them
 
 `look` asks for the parts that are wanted. A part that could not be had is in `unseen` with its reason, a broker that
@@ -75,6 +76,7 @@ from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
 
 if TYPE_CHECKING:
     from logctl.admin.moves.monitor import RunningMoves
+    from logctl.admin.restoring.left_closed import ClosedTopic
 
 _PATIENCE_S: Final = 5.0
 _CONCLUSIVE_S: Final = 3.0
@@ -131,6 +133,7 @@ class ClusterView(NamedTuple):
     rushed: frozenset[str] = frozenset()
     """The unseen parts whose time limit was too short to show that a node does not answer."""
     refused_commands: tuple[str, ...] = ()
+    closed_topics: tuple[ClosedTopic, ...] = ()
 
     @property
     def unreachable(self) -> set[int]:
@@ -144,10 +147,11 @@ _CERTIFICATE_REUSE_S: Final = 300.0
 LONG_TRANSACTION_MS: Final = 300_000
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
-    "coordinators", "certificates", "transactions", "settings", "damage", "builds",
+    "coordinators", "certificates", "transactions", "settings", "damage", "builds", "closed",
 )  # fmt: skip
 RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
     "min_isr": "DescribeConfigs on the under-replicated topics",
+    "closed": "DescribeConfigs on the topics",
     "coordinators": "Describe on the groups",
     "transactions": "Read on the topics with open transactions",
     **dict.fromkeys(("factors", "throttles", "listeners", "settings"), "DescribeConfigs on the cluster"),
@@ -163,6 +167,7 @@ _REUSED: Final = {
     "settings": ("differing_settings", _SETTINGS_REUSE),
     "compaction": ("uncompacted", _SETTINGS_REUSE),
     "transactions": ("transactions", 150),
+    "closed": ("closed_topics", _SETTINGS_REUSE),
     "damage": ("storage_faults", 150),
     "builds": ("builds controllers_without_build", _SETTINGS_REUSE),
 }
@@ -327,6 +332,7 @@ def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
         "throttles": any(earlier.throttles),
         "compaction": earlier.uncompacted,
         "transactions": blocked,
+        "closed": earlier.closed_topics,
         "settings": earlier.differing_settings,
     }
     return not faults.get(part)
@@ -498,6 +504,15 @@ def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) 
     return view._replace(transactions=found)
 
 
+def _with_closed(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    """Not while a listed broker is silent, because reading a shared journal could use up the time."""
+    if view.unreachable or not cluster.offers("DescribeConfigs"):
+        return view
+    from logctl.admin.restoring.left_closed import topics_left_closed
+
+    return view._replace(closed_topics=topics_left_closed(cluster, view.topics, deadline))
+
+
 def _with_tiers(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """The log directories also list a metadata topic that the user may not describe."""
     directories = (directory for directories in view.log_dirs.values() for directory in directories)
@@ -522,6 +537,7 @@ _ASKS: Final[dict[str, PartReader]] = {
     "compaction": _with_compaction,
     "damage": _with_damage,
     "transactions": _with_transactions,
+    "closed": _with_closed,
     "tiers": _with_tiers,
     "quorum": _with_quorum,
     "moves": _with_moves,

@@ -2,25 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.configs.closing_marker import Closure, Purpose, marked, marker_of
+from logctl.admin.configs.closing_marker import Purpose, marked, marker_of
 from logctl.admin.restoring.target import awaited_topic
+from logctl.admin.topics.seals import forget_seal, own_settings, record_seal
 from logctl.client.admin.builds import honour_closed_topics
-from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides
+from logctl.client.admin.configs import Entity, set_topic_configs, topic_overrides, topic_settings
 from logctl.client.deadline import Deadline, wait_for
+from logctl.client.description import description_of
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster
-from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unsupported
+from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_sealed
 from logctl.wire.special_timestamps import LATEST
 
 RETRIED: Final = "producers get NOT_ENOUGH_REPLICAS, which they retry until their delivery timeout"
 FAILED: Final = "producers get MESSAGE_TOO_LARGE, and their writes fail"
 
+_IGNORED_S: Final = 10.0
+"""Another vendor's cluster that has accepted a seal, and does not show the seal after this time, has ignored it."""
 _QUIET_S: Final = 0.25
 """A leader shows a setting just before it applies the setting, and its last batches have yet to be replicated."""
 _SILENT_ROUNDS: Final = 8
@@ -29,44 +35,90 @@ _TRANSACTION_S: Final = 75.0
 
 
 def may_mark(cluster: Cluster, name: str, deadline: Deadline) -> bool:
-    """Return whether the cluster lets this user set the marker on a topic, which need not exist yet."""
+    """Return whether logctl brokers let this user set the marker on a topic, which need not exist yet."""
     refusals = set_topic_configs(cluster, {name: marked({}, "restore")}, "{}", deadline, validate_only=True)
     return all(error.kafka_name == "UNKNOWN_TOPIC_OR_PARTITION" for error in refusals.values())
 
 
+def closing_obstacles(cluster: Cluster, names: Collection[str], deadline: Deadline) -> dict[str, str]:
+    """Return the reason for each of these existing topics that cannot be closed. Changes nothing."""
+    by_marker, description = honour_closed_topics(cluster, deadline), description_of(cluster, deadline)
+    obstacles: dict[str, str] = {}
+    wanted = marked({}, "deletion") if by_marker else SEAL_SETTINGS
+    for name, settings in topic_settings(cluster, () if description.is_standard else names, deadline).items():
+        listed = None if isinstance(settings, LogctlError) else settings.values
+        for obstacle in filter(None, (description.topic_setting(setting, listed).obstacle for setting in wanted)):
+            obstacles.setdefault(name, obstacle)
+    if trials := {name: wanted for name in names if name not in obstacles}:
+        for name, error in set_topic_configs(cluster, trials, "{}", deadline, validate_only=True).items():
+            obstacles[name] = f"the cluster refuses to set {' and '.join(wanted)} ({error.kafka_name})"
+    return obstacles
+
+
 def shut_out_producers(cluster: Cluster, name: str, purpose: Purpose, deadline: Deadline) -> None:
     """Make every leader refuse all producers, and wait until the topic's records are final. The topic is sealed unless
-    the brokers honour the marker. Raises LogctlError."""
+    the brokers honour the marker. Raises Unsupported if the topic cannot be closed, and LogctlError."""
     topic = awaited_topic(cluster, name, deadline)
-    marker = marker_of(topic.configs or {})
-    phases: tuple[Closure, ...] = ("sealed",)
-    if honour_closed_topics(cluster, deadline):
-        phases = ("closed",) if marker and marker.closure != "draining" else ("draining", "closed")
-    for closure in phases:
-        configs = marked(topic.configs or {}, purpose, closure)
+    marker, own = marker_of(topic.configs or {}), own_settings(cluster, topic)
+    if not honour_closed_topics(cluster, deadline):
+        _seal(cluster, topic, purpose, own, deadline)
+        await_last_records(cluster, topic, deadline)
+        return
+    draining = [] if marker and marker.closure != "draining" else [marked(own, purpose, "draining")]
+    for configs in (*draining, marked(own, purpose)):
         replace_settings(cluster, topic, configs, deadline)
         topic = topic._replace(configs=configs)
         await_last_records(cluster, topic, deadline)
 
 
+def _seal(cluster: Cluster, topic: Topic, purpose: Purpose, own: Mapping[str, str], deadline: Deadline) -> None:
+    """Store the topic's own values, and set the seal. A seal of which the cluster ignores a part is taken back."""
+    sealed, problem = {**own, **SEAL_SETTINGS}, f"topic {topic.name} cannot be closed to producers"
+    try:
+        record_seal(cluster, topic, purpose, own)
+        _send_changes(cluster, topic, sealed, deadline)
+    except OperationFailed as error:
+        raise Unsupported(f"{problem}: {error.message}") from error
+    if description_of(cluster, deadline).is_standard:
+        _await_shown(cluster, topic, is_sealed, deadline)
+        return
+    with suppress(OperationFailed, DeadlineExceeded):
+        _await_shown(cluster, topic, is_sealed, deadline.at_most(_IGNORED_S))
+    shown = awaited_topic(cluster, topic.name, deadline).configs or {}
+    if ignored := [name for name, value in SEAL_SETTINGS.items() if shown.get(name) != value]:
+        replace_settings(cluster, topic._replace(configs=sealed), own, deadline)
+        raise Unsupported(f"{problem}: this cluster ignores {' and '.join(ignored)}")
+
+
 def replace_settings(cluster: Cluster, topic: Topic, wanted: Mapping[str, str], deadline: Deadline) -> None:
     """Give a topic exactly these settings, and wait until the brokers show the marker and the seal as wanted."""
+    present = topic.configs or {}
+    _send_changes(cluster, topic, wanted, deadline)
+    if marker_of(present) or marker_of(wanted):
+        _await_shown(cluster, topic, lambda shown: marker_of(shown) == marker_of(wanted), deadline)
+    if is_sealed(present) and not is_sealed(wanted):
+        forget_seal(cluster, topic.name)
+
+
+def _send_changes(cluster: Cluster, topic: Topic, wanted: Mapping[str, str], deadline: Deadline) -> None:
     present, entity = topic.configs or {}, Entity("topic", topic.name)
     changes = {name: wanted.get(name) for name in {*present, *wanted} if wanted.get(name) != present.get(name)}
     deadline.renew()
     if changes:
         for error in filter(None, alter_settings(cluster, {entity: changes}, deadline, False).values()):
             raise error
-    if MARKER_SETTING not in changes and MARKER_SETTING not in present:
-        return
-    request = settings_request([entity.resource], [MARKER_SETTING, *SEAL_SETTINGS])
+
+
+def _await_shown(
+    cluster: Cluster, topic: Topic, is_wanted: Callable[[Mapping[str, str]], bool], deadline: Deadline
+) -> None:
+    request = settings_request([Entity("topic", topic.name).resource], [MARKER_SETTING, *SEAL_SETTINGS])
 
     def is_shown() -> bool:
         cluster.refresh(deadline, [topic.name])
         answers, missing = cluster.scatter(dict.fromkeys(cluster.brokers, request), deadline.at_most(2.0))
         shown = [topic_overrides(answer.results[0].configs) for answer in answers.values()]
-        leaders = cluster.by_leader(places_of(topic))
-        return leaders.keys().isdisjoint(missing) and all(marker_of(configs) == marker_of(wanted) for configs in shown)
+        return cluster.by_leader(places_of(topic)).keys().isdisjoint(missing) and all(map(is_wanted, shown))
 
     wait_for(is_shown, f"the leaders of topic {topic.name} did not show its new settings", deadline)
 

@@ -17,13 +17,14 @@ from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+from logctl.wire.access_control import ANY
 
 _COMPANION: Final = "User:logctl-restore/"
 
 
-def visible_rules(cluster: Cluster, deadline: Deadline) -> list[Rule]:
+def visible_rules(cluster: Cluster, deadline: Deadline, permission: int = ANY) -> list[Rule]:
     """Return the cluster's ACLs, or none if it has no authorizer or does not show them to this user."""
-    acls = describe_acls(cluster, "ACLs", deadline) if cluster.offers("DescribeAcls") else []
+    acls = describe_acls(cluster, "ACLs", deadline, permission) if cluster.offers("DescribeAcls") else []
     return [] if isinstance(acls, LogctlError) else sorted(map(rule_of, acls))
 
 

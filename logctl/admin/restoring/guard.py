@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
-from logctl.admin.configs.closing_marker import marked, marker_of, unmarked
+from logctl.admin.configs.closing_marker import marked, marker_of
 from logctl.admin.listings.wording import join_names
 from logctl.admin.restoring.closing import (
     FAILED,
@@ -34,13 +34,14 @@ from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.restoring.transaction import RestoreTransaction, may_use_transactions
 from logctl.admin.restoring.writer import PartitionAppender
+from logctl.admin.topics.seals import own_settings
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.admin.cluster import cluster_operations
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, Unsupported
 from logctl.wire.access_control import AclOperation
 from logctl.wire.special_timestamps import LATEST
 
@@ -118,7 +119,7 @@ class RestoreGuard:
         cluster, deadline, topic = self._cluster, self._deadline, self._topic()
         self._deny()
         self._take_over()
-        replace_settings(cluster, topic, self._closed_settings(_changed(topic, changes)), deadline)
+        replace_settings(cluster, topic, self._closed_settings(_changed(cluster, topic, changes)), deadline)
         self._is_closed |= self.protection.by_brokers
         latest = dict.fromkeys(places_of(topic), LATEST)
         if not self.protection.by_brokers:
@@ -129,11 +130,16 @@ class RestoreGuard:
             await_last_records(cluster, topic, deadline)
 
     def seal(self) -> None:
-        """Keep every other producer out until `close` or `open`, and wait until the topic's records are final."""
+        """Keep every other producer out until `close` or `open`, and wait until the topic's records are final. Only
+        warns if the cluster refuses or ignores the seal."""
         self._deny()
         self.resume()
         try:
             shut_out_producers(self._cluster, self._name, "restore", self._deadline)
+        except Unsupported as error:
+            if self.protection.by_brokers:
+                raise
+            self._cluster.warn_operator(f"{error.message}; its producers must stay stopped")
         finally:
             self._note_marker()
 
@@ -153,12 +159,14 @@ class RestoreGuard:
         """Let all producers write again, and make these changes to the settings in the same request."""
         topic = self._topic()
         deny_only(self._cluster, self._name, (), self._deadline)
-        replace_settings(self._cluster, topic, _changed(topic, changes), self._deadline)
+        replace_settings(self._cluster, topic, _changed(self._cluster, topic, changes), self._deadline)
         self._is_closed = False
 
     def stopped(self, error: LogctlError) -> LogctlError:
         """End the open transaction of a run that has failed, and return its error with the state of the topic."""
         self._abort_transaction()
+        if self._is_closed:
+            self._read_closing()
         if self._is_closed:
             state = (
                 f"topic {self._name} stays closed to producers until its restore is finished; "
@@ -171,19 +179,24 @@ class RestoreGuard:
         """End the open transaction after Ctrl-C, and warn if the topic is an unfinished restore. The settings are read
         again, because the interrupted request may have changed them."""
         self._abort_transaction()
-        with suppress(LogctlError):
-            snapshot = observe_topics(
-                self._cluster, SnapshotRequest((self._name,), configs=True), Deadline(_CLEAN_UP_S)
-            )
-            if topic := snapshot.topics.get(self._name):
-                self._is_closed |= marker_of(topic.configs or {}) is not None
-                is_unfinished |= has_interim_settings(topic.configs or {})
+        is_unfinished |= has_interim_settings(self._read_closing())
         if is_unfinished or self._is_closed:
             producers = "stays closed to producers" if self._is_closed else "its producers must stay stopped"
             self._cluster.warn_operator(
                 f"topic {self._name} is an unfinished restore, and {producers}; records may be missing until you "
                 "resume or repeat the command"
             )
+
+    def _read_closing(self) -> Mapping[str, str]:
+        """Note whether the topic is still closed, and return its settings, or none if they cannot be read."""
+        with suppress(LogctlError):
+            wants = SnapshotRequest((self._name,), configs=True)
+            topic = observe_topics(self._cluster, wants, Deadline(_CLEAN_UP_S)).topics.get(self._name)
+            if topic and topic.configs is not None:
+                is_denied = self._is_closed and bool(self.protection.denied)
+                self._is_closed = is_denied or marker_of(topic.configs) is not None
+                return topic.configs
+        return {}
 
     def _abort_transaction(self) -> None:
         if self._transaction and self._transaction.is_open:
@@ -223,7 +236,7 @@ class RestoreGuard:
             self.protection = self.protection._replace(by_transactions=False)
 
 
-def _changed(topic: Topic, changes: Mapping[str, str | None] | None) -> dict[str, str]:
+def _changed(cluster: Cluster, topic: Topic, changes: Mapping[str, str | None] | None) -> dict[str, str]:
     """Return the topic's own settings after these changes."""
-    configs = {**unmarked(topic.configs or {}), **(changes or {})}
+    configs = {**own_settings(cluster, topic), **(changes or {})}
     return {name: value for name, value in configs.items() if value is not None}

@@ -9,7 +9,6 @@ from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics, with_running_moves
-from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS
@@ -25,6 +24,7 @@ from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.team.stopped_work import changed_by_open_runs
 from logctl.admin.team.temporary_settings import TemporarySettings, read_temporary_settings
+from logctl.admin.topics.seals import own_settings
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.users import users
 from logctl.client.admin.cluster import denied_topics
@@ -221,7 +221,7 @@ def _topics(
 
 def _with_own_settings(cluster: Cluster, topic: Topic, temporary: TemporarySettings) -> Topic:
     """Return the topic with the operator's values in place of temporary values, and warn of those."""
-    settings: dict[str, str | None] = dict(unmarked(topic.configs or {}))
+    settings: dict[str, str | None] = dict(own_settings(cluster, topic))
     for replaced in temporary.of(topic):
         settings |= replaced.own
         exported = "the journal's earlier values are exported" if replaced.plan_id else "these are not exported"

@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
-from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import ClusterTarget, Session
 from logctl.admin.topics.changes import CreateTopic
+from logctl.admin.topics.seals import own_settings
 from logctl.admin.topics.tier_status import COPY_DISABLE
 from logctl.admin.topics.topics import TopicSelection, describe_topics
 from logctl.client.admin.configs import OF_A_MOVE
@@ -48,14 +48,15 @@ class CloneTopic(NamedTuple):
             described = describe_topics(there.cluster, TopicSelection((self.source,)), there.deadline)
             for failure in described.failures.values():
                 raise failure
-        return self._replace(original=described.topics[0])
+            source = described.topics[0]
+            return self._replace(original=source._replace(configs=own_settings(there.cluster, source)))
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest((self.target,), configs=True, near=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         assert self.original is not None
-        original, configs = self.original, unmarked(self.original.configs or {})
+        original, configs = self.original, self.original.configs or {}
         left = [name for name in _NOT_COPIED if name in configs and name not in self.configs]
         create = CreateTopic(
             self.target,

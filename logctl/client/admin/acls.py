@@ -24,15 +24,17 @@ _METADATA_VERSION: Final = "metadata.version"
 _PER_REQUEST: Final = 500
 
 
-def describe_acls(cluster: Cluster, subject: str, deadline: Deadline) -> list[AccessControlEntry] | LogctlError:
-    """Return every ACL of the cluster, or the refusal, whose message begins with `subject`.
+def describe_acls(
+    cluster: Cluster, subject: str, deadline: Deadline, permission: int = ANY
+) -> list[AccessControlEntry] | LogctlError:
+    """Return every ACL with this permission, or the refusal, whose message begins with `subject`.
 
     A cluster that lists accounts by number is asked again, with the filter that returns their names.
     """
-    acls = _describe(cluster, None, subject, deadline)
+    acls = _describe(cluster, None, permission, subject, deadline)
     if isinstance(acls, LogctlError) or not description_of(cluster, deadline).fact(Trait.PRINCIPAL_NAMES).obstacle:
         return acls
-    named = _describe(cluster, "UserV2:*", subject, deadline)
+    named = _describe(cluster, "UserV2:*", permission, subject, deadline)
     if isinstance(named, LogctlError):
         return named
     named = [acl._replace(principal=acl.principal.replace("UserV2:", "User:", 1)) for acl in named]
@@ -44,11 +46,11 @@ def is_account_number(principal: str) -> bool:
 
 
 def _describe(
-    cluster: Cluster, principal: str | None, subject: str, deadline: Deadline
+    cluster: Cluster, principal: str | None, permission: int, subject: str, deadline: Deadline
 ) -> list[AccessControlEntry] | LogctlError:
     from logctl.wire.messages.describe_acls import DescribeAclsRequest
 
-    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, principal, None, ANY, ANY), deadline)
+    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, principal, None, ANY, permission), deadline)
     return refusal_in(response, subject) or [
         AccessControlEntry(
             resource.resource_type,

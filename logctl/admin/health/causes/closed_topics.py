@@ -2,36 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.configs.closing_marker import marker_of, unmarking
+from logctl.admin.health.causes.evidence import Evidence, Unexplained
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, read_remedy
-from logctl.admin.restoring.denials import temporary_rules, visible_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, has_interim_settings
-from logctl.client.admin.configs import topic_configs, topic_overrides
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.system import shell_words
-from logctl.wire.closed_topics import MARKER_SETTING
 
 if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
+    from logctl.admin.restoring.left_closed import ClosedTopic
 
-_SIGNS: Final = (MARKER_SETTING, "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms")
 _ONLY_SAVED: Final = "the topic's newest records are then only in the backup"
-
-
-class ClosedTopic(NamedTuple):
-    """`denied`: the principals of the topic's temporary ACLs."""
-
-    name: str
-    configs: Mapping[str, str]
-    denied: Sequence[str] = ()
-
-    @property
-    def purpose(self) -> str:
-        return marker.purpose if (marker := marker_of(self.configs)) else "restore"
 
 
 class _KnownRestore(NamedTuple):
@@ -41,30 +24,14 @@ class _KnownRestore(NamedTuple):
     replaces: bool = False
 
 
-def closed_topics(cluster: Cluster, names: Collection[str], deadline: Deadline) -> list[ClosedTopic]:
-    """Return those of the topics that have a marker or interim settings, and all topics with temporary ACLs."""
-
-    def own_settings(topics: Collection[str], settings: list[str] | None) -> dict[str, dict[str, str]]:
-        entries, _ = topic_configs(cluster, topics, deadline, settings)
-        return {topic: topic_overrides(configs) for topic, configs in entries.items()}
-
-    signs = own_settings(names, list(_SIGNS))
-    suspects = [name for name, own in signs.items() if marker_of(own) or INTERIM_TIMESTAMP_LIMIT in own.values()]
-    configs = {
-        name: own for name, own in own_settings(suspects, None).items() if marker_of(own) or has_interim_settings(own)
-    }
-    denied: dict[str, list[str]] = {}
-    for rule in temporary_rules(visible_rules(cluster, deadline)):
-        denied.setdefault(rule.resource_name, []).append(rule.principal)
-    return [ClosedTopic(name, configs.get(name, {}), denied.get(name, ())) for name in sorted({*configs, *denied})]
+def closed_topic_causes(evidence: Evidence, unexplained: Unexplained) -> list[Cause]:
+    unexplained.take_check("closed-topics")
+    return list(map(closed_topic_cause, evidence.view.closed_topics))
 
 
-def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) -> Cause | None:
-    """Return the cause with the ways out, or None if one of these plans is at work on the topic."""
-    plans = [record for record in records if _works_on(record, topic)]
-    if any(record.running for record in plans):
-        return None
-    stopped = plans[-1] if plans and plans[-1].outcome != "done" else None
+def closed_topic_cause(topic: ClosedTopic) -> Cause:
+    """Return the cause with the commands that finish the work or give up."""
+    stopped = topic.plan
     own = stopped if stopped and not stopped.is_foreign else None
     purpose, restore = topic.purpose, _known_restore(own, topic.name)
     remedies = list(_ways_to_give_up(topic, restore))
@@ -78,9 +45,14 @@ def closed_topic_cause(topic: ClosedTopic, records: Sequence[JournalledPlan]) ->
             remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", own.plan_id]))
         if has_interim_settings(topic.configs):
             hints.append(f"if producers have written meanwhile, stop them and run `{restore.replace_command}`")
+    if topic.marker and not topic.marker.purpose:
+        hints.append(
+            f"this machine has no record of the topic's earlier {' and '.join(topic.marker.own)}; "
+            f"`logctl backup restore --topic {topic.name} --as NAME --dry-run` shows the saved settings"
+        )
     return cause(
         "change-abandoned",
-        "warning",
+        "critical" if any(topic.refusals()) else "warning",
         f"topic {topic.name}",
         f"The {purpose} of topic {topic.name} is unfinished",
         "; ".join(_states(topic)),
@@ -109,22 +81,8 @@ def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
     return _KnownRestore(command)
 
 
-def _works_on(record: JournalledPlan, topic: ClosedTopic) -> bool:
-    from logctl.admin.restoring.target import restored_resource
-
-    steps = record.document["steps"]
-    if topic.purpose == "deletion":
-        return any(step["action"] == "topic.delete" and step["arguments"].get("name") == topic.name for step in steps)
-    resources = {(resource["kind"], resource["name"]) for step in steps for resource in step["about"]}
-    return restored_resource(topic.name) in resources
-
-
 def _states(topic: ClosedTopic) -> Iterator[str]:
-    if marker := marker_of(topic.configs):
-        error = "MESSAGE_TOO_LARGE" if marker.closure == "sealed" else "NOT_ENOUGH_REPLICAS"
-        yield f"the topic is closed, and its producers get {error}"
-    if topic.denied:
-        yield "temporary ACLs deny writes to the topic"
+    yield from topic.refusals()
     if topic.purpose == "restore":
         yield "records may be missing"
     if has_interim_settings(topic.configs):
@@ -133,8 +91,10 @@ def _states(topic: ClosedTopic) -> Iterator[str]:
 
 def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Remedy]:
     final_changes = restore.final_changes
-    is_interim, changes = has_interim_settings(topic.configs), unmarking(topic.configs)
+    is_interim, changes = has_interim_settings(topic.configs), topic.marker.own if topic.marker else {}
     label = "give up, and reopen the topic"
+    if topic.marker and not topic.marker.purpose:
+        label += " with the brokers' defaults"
     if is_interim and final_changes:
         label, changes = "give up, and use the topic with its final settings", {**changes, **final_changes}
     if is_interim and restore.replaces:

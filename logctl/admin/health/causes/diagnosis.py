@@ -5,6 +5,7 @@ from __future__ import annotations
 from logctl.admin.health.causes import findings
 from logctl.admin.health.causes.balance import balance_causes
 from logctl.admin.health.causes.brokers import broker_causes, down_brokers, quorum_causes, stall_causes
+from logctl.admin.health.causes.closed_topics import closed_topic_causes
 from logctl.admin.health.causes.disks import disk_causes
 from logctl.admin.health.causes.elections import election_causes
 from logctl.admin.health.causes.emergency_limits import emergency_limit_causes
@@ -35,6 +36,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *with_unchecked(group_causes(evidence), evidence),
         *findings.compaction_causes(evidence, unexplained),
         *findings.certificate_causes(evidence, unexplained),
+        *closed_topic_causes(evidence, unexplained),
         *evidence.unfinished_work,
         *findings.throttle_causes(evidence, unexplained),
         *quota_causes(evidence),
@@ -58,6 +60,8 @@ def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int, int]:
     level = "info" if cause["kind"].startswith(("group-", "change-")) else cause["severity"]
     if cause["kind"] == "change-abandoned" and any(found.check == "forgotten-throttles" for found in evidence.findings):
         level = cause["severity"]  # before the throttle's cause: ending the change also removes its throttle
+    if cause["kind"] == "change-abandoned" and cause["severity"] == "critical":
+        level = "critical"  # a closed topic
     if cause["kind"] == "disk-filling":
         level = severity_of(finding for finding in evidence.findings if finding_text(finding) in cause["effects"])
     severity = cause["severity"] if level == "info" else level

@@ -1,4 +1,4 @@
-"""Abandoned changes and playbook runs, and what killed compaction triggers, restores and deletions have left.
+"""Abandoned changes and playbook runs, and what killed compaction triggers and restores have left.
 
 These are causes without a check, so that they never close a gate of the change that finishes the work.
 """
@@ -26,7 +26,6 @@ class UnfinishedWorkReader:
 
     def __init__(self) -> None:
         self._triggered: list[str] = []
-        self._closed: list[str] = []
         self._next_search = Deadline(0.0)
 
     def causes(self, session: Session, view: ClusterView) -> list[Cause]:
@@ -40,24 +39,11 @@ class UnfinishedWorkReader:
         if not session.cluster.offers("DescribeConfigs"):
             return causes
         if self._next_search.expired:
-            self._triggered = self._closed = list(view.topics)
+            self._triggered = list(view.topics)
             self._next_search = Deadline(_ALL_TOPICS_EVERY_S)
         if not session.cluster.offers("CompactPartitions"):
             causes += self._trigger_causes(session, {work.work_id for work in abandoned})
-        return causes + self._closed_causes(session) + restore_causes(session)
-
-    def _closed_causes(self, session: Session) -> list[Cause]:
-        from logctl.admin.health.causes.closed_topics import closed_topic_cause, closed_topics
-
-        topics = closed_topics(session.cluster, self._closed, session.deadline) if self._closed else []
-        self._closed = [topic.name for topic in topics]
-        if not topics:
-            return []
-        from logctl.admin.journal.cluster_plans import cluster_plans
-
-        plans = cluster_plans(session.cluster)
-        topics = closed_topics(session.cluster, self._closed, session.deadline)  # a plan may have ended meanwhile
-        return list(filter(None, (closed_topic_cause(topic, plans) for topic in topics if topic.name in self._closed)))
+        return causes + restore_causes(session)
 
     def _trigger_causes(self, session: Session, named: set[str]) -> Iterator[Cause]:
         from logctl.admin.compaction.cleaner_settings import (

@@ -192,6 +192,7 @@ class PointRun:
             try:
                 for name, _ in wanted.items() & point["topics"].items():
                     self._earlier[name] = point["id"], self._store.index(point["id"])["topics"][name]
+                    source.complete_settings(name, self._earlier[name][1])
                     del wanted[name]
             except BackupDamaged as damage:
                 damaged[point["id"]] = damage

@@ -7,7 +7,7 @@ gets. When the undo is planned, its step is replaced with an ordinary restore of
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Final, NotRequired, TypedDict
@@ -15,7 +15,6 @@ from typing import Final, NotRequired, TypedDict
 from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
-from logctl.admin.configs.closing_marker import marker_of, unmarked
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
@@ -24,15 +23,17 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
-    may_mark,
+    closing_obstacles,
     replace_settings,
     shut_out_producers,
 )
 from logctl.admin.restoring.target import awaited_topic
+from logctl.admin.topics.seals import closing_of, forget_seal, own_settings, record_seal
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.admin.builds import honour_closed_topics
 from logctl.client.deadline import Deadline
+from logctl.client.description import description_of
 from logctl.client.names import TEAM_TOPICS
 from logctl.client.positions import ranges
 from logctl.common.errors import (
@@ -45,6 +46,7 @@ from logctl.common.errors import (
     Unsupported,
 )
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.wire.closed_topics import is_restoring
 
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
@@ -80,6 +82,8 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         return plan
     if _is_switched_off():
         return plan._replace(warnings=(*plan.warnings, _SWITCHED_OFF))
+    from logctl.services.backup.admin.restore_settings import comeback_warnings
+
     try:
         location = StoreOptions().locate(session)
         url = open_backups(location, session).url
@@ -91,33 +95,43 @@ def with_saving(plan: Plan, session: Session) -> Plan:
         measured = topic_sizes(session.cluster, TopicSelection(names, missing_ok=True), session.deadline)
         sizes = {topic.name: size_text(topic.total_bytes) for topic in measured.topics if topic.total_bytes is not None}
 
-    closable: dict[str, bool] = {}
+    unsaved = {name for name, topic in topics.items() if topic.internal and name not in TEAM_TOPICS}
+    deleted = [_deleted_topic(step) for step in plan.steps if step.action == "topic.delete"]
+    deleted = [name for name in deleted if name in topics and name not in unsaved]
+    obstacles = closing_obstacles(session.cluster, deleted, session.deadline) if deleted else {}
 
     def saving(step: Step) -> Step:
         name = _deleted_topic(step)
-        if not name or (name in topics and topics[name].internal and name not in TEAM_TOPICS):
+        if not name or name in unsaved:
             return step
         saved = SavedDeletion(store=location, name=name, label=os.urandom(8).hex())
         undo = Undo(_UNDELETE, f"restore topic {name} with its records and groups from {url}", saved)
         if step.action == "topic.delete":
-            closable[name] = may_mark(session.cluster, name, session.deadline)
-            saved = {**saved, "closes": closable[name]}
+            saved = {**saved, "closes": name not in obstacles}
         return step._replace(
             sentence=f"save topic {name} ({sizes.get(name, 'size unknown')}) in {url}, then {step.sentence}",
             arguments={**step.arguments, SAVE_FIRST: saved},
             undo=undo if step.action == "topic.delete" else None,
         )
 
-    steps = tuple(map(saving, plan.steps))
-    return plan._replace(steps=steps, warnings=(*plan.warnings, *_closing_warnings(session, closable)))
+    warnings = (*plan.warnings, *_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted))
+    return plan._replace(steps=tuple(map(saving, plan.steps)), warnings=warnings)
 
 
-def _closing_warnings(session: Session, closable: dict[str, bool]) -> Iterator[str]:
-    if names := [name for name in closable if closable[name]]:
-        effect = RETRIED if honour_closed_topics(session.cluster, session.deadline) else FAILED
-        yield f"writes to {join_names(names)} are refused from the last save on, so that no record is lost: {effect}"
-    if names := [name for name in closable if not closable[name]]:
-        yield f"stop the producers of {join_names(names)}: this user may not set flush.ms to keep them out, so {_LOST}"
+def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[str]:
+    cluster, deadline = session.cluster, session.deadline
+    if names := join_names([name for name in deleted if name not in obstacles]):
+        if description_of(cluster, deadline).is_standard:
+            effect = RETRIED if honour_closed_topics(cluster, deadline) else FAILED
+            yield f"writes to {names} are refused from the last save on, so that no record is lost: {effect}"
+        else:
+            yield (
+                f"stop the producers of {names}: if this cluster applies the settings that keep them out, {FAILED}; "
+                f"otherwise {_LOST}"
+            )
+    for reason in dict.fromkeys(obstacles.values()):
+        names = join_names([name for name in deleted if obstacles.get(name) == reason])
+        yield f"stop the producers of {names}, which cannot be kept out because {reason}: {_LOST}"
 
 
 def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) -> RunningAction:
@@ -137,6 +151,8 @@ def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) 
     finally:
         if not may_be_deleted:
             saving.reopen()
+    if may_be_deleted and saved.get("closes"):
+        forget_seal(session.cluster, saved["name"])
     return outcomes
 
 
@@ -157,7 +173,7 @@ class _Saving:
                 run = PointRun(session, arguments, saved["label"], rereads=is_first)
                 point = yield from run.events()
                 if is_first and saved.get("closes"):
-                    self._close()
+                    self._close(run.source.topics[name]["configs"])
                 now = ranges(session.cluster, run.ranges, False, session.deadline)
                 if all(now[place].end <= end for place, (_, end) in run.ranges.items()):
                     break
@@ -171,26 +187,29 @@ class _Saving:
             raise _not_saved(error) from error
         session.front_end.note(f"saved topic {name} in backup point {point['id']}")
 
-    def _close(self) -> None:
+    def _close(self, saved_configs: Mapping[str, str]) -> None:
         cluster, deadline = self._session.cluster, self._session.deadline
-        self._before_closing = awaited_topic(cluster, self._name, deadline)
+        topic = awaited_topic(cluster, self._name, deadline)
+        if (marker := closing_of(cluster, topic)) and not marker.purpose:  # sealed by another machine
+            record_seal(cluster, topic, "deletion", saved_configs)
+        self._before_closing = topic
         try:
             shut_out_producers(cluster, self._name, "deletion", deadline)
         except (AccessDenied, Unsupported) as error:
             self._session.front_end.warn(f"{error.message}; {_LOST}")
 
     def reopen(self) -> None:
-        """Take the closing back. A topic that a restore had closed before stays closed."""
+        """Take the closing back. A topic that a restore had marked before stays closed."""
         if self._before_closing is None:
             return
         cluster, deadline, before = self._session.cluster, Deadline(_REOPEN_S), self._before_closing.configs or {}
-        is_restore = (marker := marker_of(before)) and marker.purpose == "restore"
         try:
             topic = observe_topics(cluster, SnapshotRequest((self._name,), configs=True), deadline).topics.get(
                 self._name
             )
             if topic and topic.topic_id == self._before_closing.topic_id:
-                replace_settings(cluster, topic, before if is_restore else unmarked(topic.configs or {}), deadline)
+                wanted = before if is_restoring(before) else own_settings(cluster, topic)
+                replace_settings(cluster, topic, wanted, deadline)
         except LogctlError as error:
             self._session.front_end.warn(
                 f"topic {self._name} may still be closed to producers: {error.message}; run `logctl cluster health`"

@@ -18,6 +18,7 @@ from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.unfinished import RestoreLedger
+from logctl.admin.topics.seals import closing_of
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
@@ -37,6 +38,7 @@ from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.plugin import REGISTRY
+from logctl.wire.closed_topics import SEAL_SETTINGS
 from logctl.wire.primitives import uuid_text
 
 _EFFECTIVE: Final = ("cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms")
@@ -54,6 +56,7 @@ class BackupSource:
         self.failures: list[str] = []
         self.warnings: list[str] = []
         self.left_out: list[str] = []
+        self._sealed_elsewhere: set[str] = set()
         self.lacks_groups = False
         self.unfinished: list[str] = []
         self.gaps: list[tuple[TopicPartition, int, str]] = []
@@ -88,7 +91,10 @@ class BackupSource:
         if any(partition.leader is None for partition in topic.partitions):
             self.give_up(topic.name, "a partition has no leader")
             return
-        values = unmarked(settings.values)
+        marker = closing_of(self._cluster, topic._replace(configs=settings.values))
+        if marker and not marker.purpose:
+            self._sealed_elsewhere.add(topic.name)
+        values = unmarked(settings.values, marker)
         if has_interim_settings(values) or topic.name in self._begun:
             advice = "`logctl cluster health` shows how to finish that restore or give it up"
             if topic.name in self._begun:
@@ -107,6 +113,12 @@ class BackupSource:
             groups={},
             newest_ms=-1,
         )
+
+    def complete_settings(self, name: str, earlier: SavedTopic) -> None:
+        """Take the values that another machine's seal has replaced from the topic's last point."""
+        if name in self._sealed_elsewhere:
+            own = {key: value for key, value in unmarked(earlier["configs"]).items() if key in SEAL_SETTINGS}
+            self.topics[name]["configs"] = own | self.topics[name]["configs"]
 
     def give_up(self, topic: str, reason: str) -> None:
         """Leave a topic out of the point, so that a restore takes the topic from its last sound point."""

@@ -11,7 +11,7 @@ from decimal import Decimal, InvalidOperation
 from typing import Final, NamedTuple
 
 from logctl.client.admin.configs import HELD_RETENTION, OF_A_MOVE, TopicSettings
-from logctl.wire.closed_topics import SEAL_SETTINGS, is_marked
+from logctl.wire.closed_topics import SEAL_SETTINGS, is_sealed
 
 MAX_BATCH_BYTES: Final = "max.message.bytes"
 RETENTION_MS: Final = "retention.ms"
@@ -50,7 +50,7 @@ class SettingsPlan(NamedTuple):
 def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool) -> SettingsPlan:
     """For a new topic, `target` has the defaults of the target cluster."""
     plan = SettingsPlan({}, {}, {})
-    seal = SEAL_SETTINGS if is_marked(source.values) else {}
+    seal = SEAL_SETTINGS if is_sealed(source.values) else {}
     for name, value in sorted(source.values.items() - seal.items()):
         present = target.values.get(name)
         is_equal = present is not None and same_value(value, present)

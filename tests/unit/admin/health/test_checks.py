@@ -16,6 +16,7 @@ from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, Stray
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.shared_settings import DifferingSetting
+from logctl.admin.restoring.left_closed import ClosedTopic
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.client.admin.builds import NodeBuild
 from logctl.client.admin.coordinator_faults import CoordinatorFault
@@ -379,6 +380,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "topic orders",
         "fewer than 3",
     ),
+    ("closed-topics", changed(closed_topics=(ClosedTopic("a", {}, None, ["User:b"]),)), "critical", "topic a", "deny"),
     ("unequal-replicas", changed(topics=UNEQUAL), "warning", "topic orders", "fewer than 3 replicas: 1"),
     (
         "unequal-replicas",
