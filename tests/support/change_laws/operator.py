@@ -11,6 +11,7 @@ from support.command_runner import run_command
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.team_topics import LEASE_PREFIX, TEAM_TOPICS
 from logctl.client.connection.link import Link
+from logctl.services.backup.model.store import BackupStore
 from logctl.wire.api import API
 
 _READS = (
@@ -26,8 +27,8 @@ class Crash(BaseException):
 class Operator:
     """An operator with a home, and so with a journal, of their own.
 
-    `writes`: the journal entries and changing requests of the last command. `plan_id`: the plan that it journalled.
-    `deputy`: the operator who resumes and undoes this operator's changes.
+    `writes`: the journal entries, backup points and changing requests of the last command. `plan_id`: the plan that it
+    journalled. `deputy`: the operator who resumes and undoes this operator's changes.
     """
 
     def __init__(self, home, bootstrap, **variables):
@@ -52,7 +53,7 @@ class Operator:
 
     @contextmanager
     def _watching_writes(self, crash_after):
-        send, append = Link._send, Journal._append
+        send, append, commit = Link._send, Journal._append, BackupStore.commit
 
         has_crashed = False
 
@@ -80,5 +81,13 @@ class Operator:
                 self.plan_id = entry["id"]
             append(journal, line)
 
-        with patch.object(Link, "_send", watched_send), patch.object(Journal, "_append", watched_append):
+        def watched_commit(*arguments):
+            count("point")
+            commit(*arguments)
+
+        with (
+            patch.object(Link, "_send", watched_send),
+            patch.object(Journal, "_append", watched_append),
+            patch.object(BackupStore, "commit", watched_commit),
+        ):
             yield

@@ -45,6 +45,13 @@ class VendorModel(RewritingProxy):
     broker_change_error = errors.INVALID_CONFIG
     broker_settings = ("num.partitions", "default.replication.factor", "log.retention.ms", "auto.create.topics.enable")
 
+    later_policies = ("delete", "compact", "compact,delete")
+    """The values of cleanup.policy that a topic can get after the model has created it without compaction."""
+
+    def __init__(self, broker_ports) -> None:
+        self._is_compacted: dict[str, bool] = {}
+        super().__init__(broker_ports)
+
     def ignores(self, setting: str) -> bool:
         return False
 
@@ -89,6 +96,11 @@ class VendorModel(RewritingProxy):
             topic.configs = [config for config in topic.configs if not self.ignores(config.name)]
             if any(self.refuses(config.name, results == "topics") for config in topic.configs):
                 return _refuse_each(request, forward, results, errors.INVALID_CONFIG)
+            policy = {config.name: config.value for config in topic.configs}.get("cleanup.policy") or "delete"
+            if results == "topics":
+                self._is_compacted |= {} if request.validate_only else {topic.name: "compact" in policy}
+            elif not self._is_compacted.get(topic.resource_name, True) and policy not in self.later_policies:
+                return _refuse_each(request, forward, results, errors.POLICY_VIOLATION)
         return forward()
 
 
@@ -175,14 +187,16 @@ def _renumber(topics, name_field: str, number_field: str, step: int) -> None:
 
 class ConfluentCloud(VendorModel):
     """From confluentinc/terraform-provider-confluent#242 and #251, kafbat/kafka-ui#1809, michelin/ns4kafka#377 and
-    ns4kafka's ACL executor. Assumed: quorum, reassignments and quotas are denied, and internal topics are hidden."""
+    ns4kafka's ACL executor. Assumed: quorum, reassignments and quotas are denied, internal topics are hidden, flush.ms
+    and compression.type are ignored, and `later_policies`."""
 
     cluster_id = "lkc-model1"
     apis = BASIC_APIS + ACL_APIS + ADMIN_APIS + "DescribeCluster:0 DescribeQuorum DescribeLogDirs:4"
     broker_change_error = errors.CLUSTER_AUTHORIZATION_FAILED
+    later_policies = ("delete", "compact")
 
     def ignores(self, setting):
-        return setting == "min.cleanable.dirty.ratio"
+        return setting in ("min.cleanable.dirty.ratio", "flush.ms", "compression.type")
 
     def lists(self, setting):
         return True
@@ -241,11 +255,13 @@ class EventHubs(VendorModel):
 
 class WarpStream(VendorModel):
     """From the manual's "Protocol and Feature Support" and "Topic Configuration Reference". Assumed: which settings are
-    ignored, that those are not listed, that the leader is the only replica, and hidden internal topics."""
+    ignored, that those are not listed, that the leader is the only replica, hidden internal topics, and
+    `later_policies`."""
 
     cluster_id = "warpstream-model"
     apis = BASIC_APIS + ACL_APIS + "DeleteRecords DescribeCluster:0"
     ignores = EventHubs.ignores
+    later_policies = ("delete",)
 
     def on_metadata(self, request, forward):
         response = super().on_metadata(request, forward)

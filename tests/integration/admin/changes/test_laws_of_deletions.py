@@ -1,0 +1,138 @@
+"""A deletion with a backup store and its undo: on logctl, on the vendor models, and under a policy of Apache Kafka."""
+
+from contextlib import ExitStack, closing
+from itertools import count
+from pathlib import Path
+from unittest.mock import Mock, patch
+
+import pytest
+from support.change_laws.judge import Law
+from support.change_laws.operator import Crash
+from support.change_laws.reader import Fact, StateReader
+from support.change_laws.saved_deletion import SavedTopic
+from support.clusters import apache
+from support.clusters.engine_matrix import APACHE_SETTINGS, HEAP, OUR_SETTINGS
+from support.clusters.real_cluster import running_nodes
+from support.java import compile_java
+from support.vendors.models import MODELS
+
+from logctl.common.errors import OperationFailed
+from logctl.local.apache import node as apache_process
+
+CAPPED = pytest.param("capped-apache", marks=[pytest.mark.java, pytest.mark.xdist_group("capped apache")])
+CLUSTERS = ["logctl", *MODELS, CAPPED]
+OWN = {"retention.ms": "7d", "max.message.bytes": "5000", "compression.type": "lz4"}
+SMALL = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
+DELETE_REQUEST = "logctl.admin.topics.changes.delete_topic_by_id"
+
+
+@pytest.fixture(scope="module")
+def one_node(tmp_path_factory):
+    with running_nodes(tmp_path_factory.mktemp("node"), 1, OUR_SETTINGS | SMALL | {"log.flush.policy": "os"}) as nodes:
+        yield nodes[1].port
+
+
+@pytest.fixture(scope="module")
+def capped_apache(tmp_path_factory):
+    classes = compile_java([Path(apache.__file__).with_name("RetentionCap.java")])
+    jars = [*map(Path, apache.classpath().split(":")), classes]
+    policies = dict.fromkeys(("create.topic.policy.class.name", "alter.config.policy.class.name"), "RetentionCap")
+    settings = APACHE_SETTINGS | SMALL | policies | {"log.initial.task.delay.ms": "86400000"}  # no record expires
+    with (
+        patch.object(apache_process, "artifacts", return_value=jars),
+        apache.apache_node(tmp_path_factory.mktemp("apache"), settings, heap=HEAP) as node,
+    ):
+        yield node.port
+
+
+@pytest.fixture
+def port(kind, request):
+    return request.getfixturevalue("capped_apache" if kind == "capped-apache" else "one_node")
+
+
+@pytest.fixture
+def model(kind, port):
+    with ExitStack() as stack:
+        yield stack.enter_context(closing(MODELS[kind]([port]))) if kind in MODELS else None
+
+
+@pytest.fixture
+def own(model):
+    """The settings that an owner could have given the topic on this cluster."""
+    return {name: value for name, value in OWN.items() if not (model and model.ignores(name))}
+
+
+@pytest.fixture
+def topic(port, model, tmp_path, monkeypatch):
+    monkeypatch.setattr("logctl.admin.restoring.closing._QUIET_S", 0.001)
+    monkeypatch.setattr("logctl.admin.restoring.guard._WATCH_S", 0.001)
+    address = f"127.0.0.1:{port}"
+    with closing(StateReader(address)) as reader:
+        topic = SavedTopic(reader, address, model.context_options if model else f"-b {address}", tmp_path)
+        yield topic
+        topic.run(f"{topic.deletion} --if-exists -y", topic.direct)
+
+
+@pytest.mark.parametrize("kind", CLUSTERS)
+def test_a_crash_at_each_write(topic, own):
+    topic.create(own)
+    for crash_after in count(1):
+        if not topic.delete_and_undo(crash_after):
+            break
+
+
+@pytest.mark.parametrize("kind", CLUSTERS)
+@pytest.mark.parametrize("policy", ["compact", "compact,delete"])
+def test_a_compacted_topic_comes_back(topic, own, policy):
+    topic.create(own | {"cleanup.policy": policy})
+    topic.delete_and_undo()
+
+
+@pytest.mark.parametrize("kind", CLUSTERS)
+def test_a_refused_deletion_changes_nothing(topic, own, monkeypatch):
+    topic.create(own)
+    monkeypatch.setattr(DELETE_REQUEST, lambda *_: OperationFailed("the test refuses the deletion"))
+    assert "the test refuses" in topic.run(f"{topic.deletion} -y", code=1).err
+    topic.expect(Law.REFUSAL, topic.first_state)
+
+
+@pytest.mark.parametrize("kind", ["confluent-cloud"])
+@pytest.mark.parametrize("setting", ["max.message.bytes", "compression.type"])
+@pytest.mark.parametrize("reaction", ["refuses", "ignores"])
+def test_a_deletion_without_a_seal_warns_and_saves_the_own_settings(topic, model, setting, reaction, monkeypatch):
+    monkeypatch.setattr("logctl.admin.restoring.closing._IGNORED_S", 0.1)
+    model.ignores = lambda name: False
+    topic.create(OWN)
+    with patch.object(model, reaction, lambda name, *_: name == setting):
+        assert "cannot be closed to producers" in topic.run(f"{topic.deletion} -y").err
+    topic.run("audit undo last -y")
+    topic.expect(Law.UNDO, topic.first_state)
+
+
+@pytest.mark.parametrize("kind", ["msk-serverless", CAPPED])
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_another_machine_takes_the_settings_before_a_seal_from_the_store(topic, is_refused, monkeypatch):
+    topic.create(OWN)
+    with (
+        patch(DELETE_REQUEST, side_effect=Crash),
+        patch("logctl.services.backup.admin.deletions._Saving.reopen"),
+        pytest.raises(Crash),
+    ):
+        topic.run(f"{topic.deletion} -y")
+    assert Fact("topic", topic.name, "configs.flush.ms") not in topic.settings()
+    bob = topic.new_operator("bob")
+    topic.run("cluster health closed-topics", bob, code=1)
+    if is_refused:
+        monkeypatch.setattr(DELETE_REQUEST, Mock(return_value=OperationFailed("the test refuses the deletion")))
+    topic.run(f"{topic.deletion} -y", bob, code=int(is_refused))
+    if not is_refused:
+        topic.run("audit undo last -y", bob)
+    topic.expect(Law.UNDO, topic.first_state)
+
+
+@pytest.mark.parametrize("kind", [CAPPED])
+@pytest.mark.parametrize("age_days", [1, 40])
+def test_the_preview_warns_of_records_that_are_older_than_the_cap(topic, age_days):
+    topic.create(OWN, age_days)
+    warnings = topic.run(f"{topic.deletion} --dry-run -o json").json["warnings"]
+    assert any("come back" in warning for warning in warnings) == (age_days > 30), warnings
