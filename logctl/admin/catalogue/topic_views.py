@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping
 from itertools import chain
 from typing import Final
 
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.configs.closing_marker import marker_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.owners import read_owners_briefly
 from logctl.admin.journal.team_topics import discover_ahead
@@ -95,6 +97,7 @@ def descriptions(
                     continue
                 chosen = with_faults(topic, page, faults)
                 if chosen.partitions or not faults:
+                    _warn_if_closed(session, topic)
                     item = described(chosen, topic, page, owners)
                     yield {**item, "usage": by_topic[topic.name]} if by_topic else item
 
@@ -107,6 +110,11 @@ def descriptions(
         columns = (*view.nested.columns, *USAGE_COLUMNS)
         view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
     return view._replace(columns=with_moves(view.columns)) if first.moving else view
+
+
+def _warn_if_closed(session: Session, topic: Topic) -> None:
+    if marker := marker_of(topic.configs or {}):
+        session.cluster.warn_operator(marker.explanation(topic.name))
 
 
 def _page_before_usage(session: Session, meant: TopicSelection, following: Iterator[FoundTopics]) -> FoundTopics:

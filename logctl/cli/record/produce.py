@@ -326,13 +326,14 @@ def _write(
     session: Session, topic: str, options: ProduceOptions, source: Source, name: str | None, timeout_ms: int | None
 ) -> int:
     """`name`: the transactional id."""
-    from logctl.cli.record.producing import produce
+    from logctl.cli.record.producing import explaining_closed_topic, produce
 
-    if name is None:
-        return produce(session, topic, options, source)
-    from logctl.cli.record.transactional import produce_in_transaction
+    with explaining_closed_topic(session.cluster, topic):
+        if name is None:
+            return produce(session, topic, options, source)
+        from logctl.cli.record.transactional import produce_in_transaction
 
-    return produce_in_transaction(session, topic, options, source, name, timeout_ms)
+        return produce_in_transaction(session, topic, options, source, name, timeout_ms)
 
 
 def _transaction_timeout_ms(name: str | None, timeout: str | None, acks: Acks, idempotent: bool) -> int | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import cache
 from typing import Final, NamedTuple
 
@@ -170,6 +170,22 @@ def produce(session: Session, topic: str, options: ProduceOptions, source: Sourc
         raise error
     _raise_failures(producer.tally)
     return Exit.INTERRUPTED if interrupts.pending else Exit.DONE
+
+
+@contextmanager
+def explaining_closed_topic(cluster: Cluster, topic: str) -> Iterator[None]:
+    """Replace the hint of a failure if the topic is closed, as far as the user may read the settings."""
+    try:
+        yield
+    except (OperationFailed, PartialFailure) as error:
+        from logctl.admin.configs.closing_marker import marker_of
+        from logctl.client.admin.configs import TopicSettings, topic_settings
+
+        with suppress(LogctlError):
+            settings = topic_settings(cluster, [topic], Deadline(_SETTINGS_TIMEOUT_S)).get(topic)
+            if isinstance(settings, TopicSettings) and (marker := marker_of(settings.values)):
+                error.hint = marker.explanation(topic)
+        raise
 
 
 def progress_of(session: Session, producer: Producer) -> output.Progress:

@@ -399,7 +399,7 @@ class Producer(BatchSender[Batch]):
     def _judge(self, lane: Lane[Batch], code: int, result: Any) -> SendFailure:
         may_be_appended = result is not None and code in _PERHAPS_APPENDED
         is_final = not (may_be_appended or code in _NOT_APPENDED)
-        return SendFailure(refusal(partition_text(lane.partition), code, name=self.topic), may_be_appended, is_final)
+        return SendFailure(super()._judge(lane, code, result).error, may_be_appended, is_final)
 
     def _settle(self) -> None:
         for outcome in self.collect():

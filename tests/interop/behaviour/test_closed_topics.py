@@ -11,6 +11,7 @@ from support.clients import PATIENCE_S
 from support.clients.backups import read_topic, run_killed
 from support.clients.transactional import Librdkafka
 from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, only
+from support.command_runner import run_command
 from support.fixtures.cli import run_in_process
 
 from logctl.admin.restoring import closing as topic_closing
@@ -153,17 +154,23 @@ def test_no_record_is_acknowledged_after_the_last_save_and_a_failed_deletion_reo
 
 
 @ONE_NODE
-def test_another_machine_sees_the_own_settings_after_a_kill_and_can_reopen(logctl, target, deletion, home):
-    def elsewhere(*words):
-        return logctl(*words, "-o", "json", "-b", target.address, env={"XDG_STATE_HOME": str(home / "other")}).json
+def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, target, deletion):
+    def run(*words):
+        return run_command(*words, "--context", "saving", stdin=b"a\n")
 
     def exported():
-        return elsewhere("state", "export", "--topic", target.name)["topics"][0]["configs"]
+        return run("state", "export", "--topic", target.name, "-o", "json").json["topics"][0]["configs"]
 
     run_killed(None, "logctl.services.backup.admin.deletions:shut_out_producers", 1, *deletion)
-    assert exported() == OWN
-    assert "flush.ms" not in str(elsewhere("topic", "clone", target.name, f"{target.name}-clone", "--dry-run"))
-    [health] = elsewhere("cluster", "health")["clusters"]
-    [cause] = [cause for cause in health["causes"] if target.name in cause["subject"]]
-    elsewhere(*shlex.split(cause["remedies"][0]["command"])[1:], "-y")
+    clone = run("topic", "clone", target.name, f"{target.name}-clone", "--dry-run", "-o", "json").json
+    assert exported() == clone["steps"][0]["arguments"]["configs"] == OWN
+    assert "is closed for its deletion" in run("topic", "describe", target.name).err
+    refused = run("record", "produce", target.name, "--timeout", "2s").err
+    assert "is closed for its deletion" in refused
+    assert "min.insync.replicas" not in refused
+    health = run("cluster", "health", "closed-topics", "-o", "json")
+    [report] = health.json["clusters"]
+    assert (health.code, report["verdict"]) == (1, "critical")
+    [cause] = [cause for cause in report["causes"] if target.name in cause["subject"]]
+    assert run_command(*shlex.split(cause["remedies"][-1]["command"])[1:], "-y").code == 0
     assert (target.write(), exported()) == (None, OWN)
