@@ -136,11 +136,14 @@ def test_a_refused_or_excluded_topic_does_not_block_the_others(site):
     site.unsaved(f"topic delete {lost} {unwanted}")
     assert f"topic {site.topic} is not restored" in site.run("backup restore --exclude *-unwanted --dry-run", 5)
     assert json.loads(site.run("backup restore --dry-run --exit-code -o json", 5))["title"] == "restore 2 of 3 topics"
-    [refusal] = json.loads(site.run("backup restore --exclude *-unwanted -o json", 4))["remaining"]
+    for selection in "", f"--topic {site.topic}*":
+        assert "without a confirmation" in site.run(f"backup restore {selection}", 5)
+    [refusal] = json.loads(site.run("backup restore --exclude *-unwanted -y -o json", 4))["remaining"]
     assert refusal["fields"] == {"topic": site.topic}
     assert site.run(f"topic list {site.topic}-* -o name").split() == [lost, unsaved]
     site.run("backup restore --exclude *-unwanted", 5)
     site.run("backup restore --exclude *", 1)
+    site.run(f"backup restore --topic {site.topic} --topic {unwanted}", 4)
 
 
 def test_the_deletion_of_a_user_who_sees_few_topics_hides_no_topic():

@@ -16,12 +16,16 @@ import pytest
 from support.clients import PATIENCE_S, live_application
 from support.clients.backups import read_topic
 from support.clients.committed import Committed
+from support.clients.members import READ, Joining
+from support.clients.members.kinds import kind
 from support.clusters.apache import apache_cluster
 from support.clusters.engine_matrix import HEAP, QUICK
 from support.clusters.local_cluster import several_up
 from support.fixtures.cli import run_in_process
 from support.java import compile_java, java_command
 from support.waiting import wait_until
+
+from logctl.services.backup.admin import restore_run
 
 TOPICS = {"orders": "delete", "prices": "compact"}
 CREATIONS = {
@@ -68,14 +72,47 @@ class Applications:
         wait_until(lambda: least_added() >= count, f"the applications to {self.role}", 120)
 
 
+class SupervisedConsumer:
+    """A consumer of `orders` that a supervisor restarts at the worst moment: the topic has records, but no offsets."""
+
+    def __init__(self, bootstrap, stack, monkeypatch):
+        self.joining, self.stack, self.runs = Joining(bootstrap, "supervised", "orders"), stack, []
+        move_groups = restore_run.move_groups
+
+        def move_after_a_restart(session, topic, *arguments, **options):
+            if topic.name == "orders":
+                self.start()
+            return move_groups(session, topic, *arguments, **options)
+
+        monkeypatch.setattr(restore_run, "move_groups", move_after_a_restart)
+
+    def start(self):
+        self.runs.append(kind("librdkafka eager", None).join(self.joining))
+        self.stack.callback(self.runs[-1].leave)
+        wait_until(self.runs[-1].assignment, "the supervised consumer to join")
+
+    def stop(self):
+        self.runs[-1].leave()
+
+    def values(self):
+        return [event.value for member in self.runs for event in member.events if event.what == READ]
+
+    def undo_replay(self, reset):
+        self.stop()
+        self.runs.pop()
+        assert run(f"{reset} --wait -y").code == 0
+        self.start()
+
+
 def run(line):
     done = run_in_process(*shlex.split(line))
     print(f"$ logctl {line}\n{done.out}{done.err}")
     return done
 
 
-def follow_messages(line, producers, consumers, depth=0):
-    """Run a command. After a failure stop the clients that its message names, and run the commands that it gives."""
+def follow_messages(line, producers, consumers, resets, depth=0):
+    """Run a command. After a failure stop the clients that its message names, and run the commands that it gives.
+    The commands that end a replay are added to `resets`."""
     assert depth < 6, "the messages do not lead to a restore"
     done = run(f"{line} -y")
     text = done.out + done.err
@@ -83,10 +120,15 @@ def follow_messages(line, producers, consumers, depth=0):
         producers.stop()
     if "stop the consumers and repeat" in text:
         consumers.stop()
-        wait_until(lambda: run_in_process("group", "list").out.lower().count("empty") == 2, "the members to leave")
-    advised = dict.fromkeys(re.findall(r"`logctl (backup restore [^`]*--replace[^`]*)`", text)) or [line]
-    for command in advised if done.code else re.findall(r"after the restore, run `logctl ([^`]*)`", text):
-        follow_messages(command, producers, consumers, depth + 1)
+        wait_until(
+            lambda: run_in_process("group", "list", *LIBRARIES).out.lower().count("empty") == 2, "the members to leave"
+        )
+    replays = set(re.findall(r"replay the whole topic[^`\n]*`logctl (group reset [^`]*)`", text))
+    resets.update(replays)
+    advised = list(dict.fromkeys(re.findall(r"`logctl (backup restore [^`]*--replace[^`]*)`", text)))
+    is_restored = not done.code or (replays and not advised)
+    for command in re.findall(r"after the restore, run `logctl ([^`]*)`", text) if is_restored else advised or [line]:
+        follow_messages(command, producers, consumers, resets, depth + 1)
 
 
 def check_records(bootstrap, acknowledged):
@@ -106,8 +148,8 @@ def check_records(bootstrap, acknowledged):
 @pytest.mark.parametrize("creation", CREATIONS)
 @pytest.mark.parametrize("engine", ["logctl", "apache"])
 def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creation, tmp_path, monkeypatch):
-    for kind in ("config", "state"):
-        monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
+    for folder in ("config", "state"):
+        monkeypatch.setenv(f"XDG_{folder.upper()}_HOME", str(tmp_path / folder))
     store, data = tmp_path / "store", tmp_path / "data"
     store.mkdir()
     data.mkdir()
@@ -126,11 +168,18 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
         for applications in (producers, consumers):
             applications.start()
             applications.await_more(40)
+        supervised = SupervisedConsumer(bootstrap, stack, monkeypatch)
+        supervised.start()
+        wait_until(supervised.values, "the supervised consumer to read")
+        supervised.stop()
         assert run("topic delete orders prices -y").code == 0
         if creation != "manual":
             producers.await_more(10)
 
-        follow_messages("audit undo last", producers, consumers)
+        follow_messages("audit undo last", producers, consumers, resets := set())
+        assert len(resets) == (engine == "apache")
+        for reset in resets:
+            supervised.undo_replay(reset)
 
         for applications in (producers, consumers):
             if not applications.running:
@@ -139,5 +188,8 @@ def test_deleted_topics_come_back_with_every_acknowledged_record(engine, creatio
         producers.stop()
         check_records(bootstrap, producers.records())
         wait_until(lambda: all(consumers.records(group) >= producers.records() for group in LIBRARIES), "the groups")
+        orders = [value.decode() for records in read_topic(bootstrap, "orders").values() for _, value, *_ in records]
+        wait_until(lambda: len(supervised.values()) >= len(orders), "the supervised consumer")
+        assert sorted(supervised.values()) == sorted(orders)
         [prices] = json.loads(run("topic describe prices -o json").out)["topics"]
         assert (prices["configs"], prices["replication_factor"]) == ({"cleanup.policy": "compact"}, 3)
