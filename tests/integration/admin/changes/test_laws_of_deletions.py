@@ -16,12 +16,15 @@ from support.clusters.real_cluster import running_nodes
 from support.java import compile_java
 from support.vendors.models import MODELS
 
+from logctl.admin.topics.changes import delete_topic_by_id
 from logctl.common.errors import OperationFailed
 from logctl.local.apache import node as apache_process
 
 CAPPED = pytest.param("capped-apache", marks=[pytest.mark.java, pytest.mark.xdist_group("capped apache")])
 CLUSTERS = ["logctl", *MODELS, CAPPED]
 OWN = {"retention.ms": "7d", "max.message.bytes": "5000", "compression.type": "lz4"}
+PINNED = {"cleanup.policy": "delete", "retention.bytes": "-1"}
+"""A restore sets these inherited values on the topic where it cannot validate a creation to read the defaults."""
 SMALL = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
 DELETE_REQUEST = "logctl.admin.topics.changes.delete_topic_by_id"
 
@@ -59,7 +62,7 @@ def model(kind, port):
 @pytest.fixture
 def own(model):
     """The settings that an owner could have given the topic on this cluster."""
-    return {name: value for name, value in OWN.items() if not (model and model.ignores(name))}
+    return {name: value for name, value in (OWN | PINNED).items() if not model.ignores(name)} if model else OWN
 
 
 @pytest.fixture
@@ -70,6 +73,7 @@ def topic(port, model, tmp_path, monkeypatch):
     with closing(StateReader(address)) as reader:
         topic = SavedTopic(reader, address, model.context_options if model else f"-b {address}", tmp_path)
         yield topic
+        monkeypatch.setattr(DELETE_REQUEST, delete_topic_by_id)
         topic.run(f"{topic.deletion} --if-exists -y", topic.direct)
 
 
@@ -102,7 +106,7 @@ def test_a_refused_deletion_changes_nothing(topic, own, monkeypatch):
 def test_a_deletion_without_a_seal_warns_and_saves_the_own_settings(topic, model, setting, reaction, monkeypatch):
     monkeypatch.setattr("logctl.admin.restoring.closing._IGNORED_S", 0.1)
     model.ignores = lambda name: False
-    topic.create(OWN)
+    topic.create(OWN | PINNED)
     with patch.object(model, reaction, lambda name, *_: name == setting):
         assert "cannot be closed to producers" in topic.run(f"{topic.deletion} -y").err
     topic.run("audit undo last -y")
@@ -111,8 +115,8 @@ def test_a_deletion_without_a_seal_warns_and_saves_the_own_settings(topic, model
 
 @pytest.mark.parametrize("kind", ["msk-serverless", CAPPED])
 @pytest.mark.parametrize("is_refused", [False, True])
-def test_another_machine_takes_the_settings_before_a_seal_from_the_store(topic, is_refused, monkeypatch):
-    topic.create(OWN)
+def test_another_machine_takes_the_settings_before_a_seal_from_the_store(topic, own, is_refused, monkeypatch):
+    topic.create(own)
     with (
         patch(DELETE_REQUEST, side_effect=Crash),
         patch("logctl.services.backup.admin.deletions._Saving.reopen"),
