@@ -40,11 +40,13 @@ def capped_apache(tmp_path_factory):
     classes = compile_java([Path(apache.__file__).with_name("RetentionCap.java")])
     jars = [*map(Path, apache.classpath().split(":")), classes]
     policies = dict.fromkeys(("create.topic.policy.class.name", "alter.config.policy.class.name"), "RetentionCap")
-    settings = APACHE_SETTINGS | SMALL | policies | {"log.initial.task.delay.ms": "86400000"}  # no record expires
-    with (
-        patch.object(apache_process, "artifacts", return_value=jars),
-        apache.apache_node(tmp_path_factory.mktemp("apache"), settings, heap=HEAP) as node,
-    ):
+    settings = APACHE_SETTINGS | SMALL | {"log.initial.task.delay.ms": "86400000"}  # no record expires
+    node = apache.new_apache_node(tmp_path_factory.mktemp("apache"), settings, heap=HEAP)
+    with apache._original_data_home():
+        apache._format(node)  # the storage tool lacks the policy's class
+    node.settings = {**node.settings, **policies}
+    node.write_files()
+    with patch.object(apache_process, "artifacts", return_value=jars), node:
         yield node.port
 
 
