@@ -105,6 +105,7 @@ class BackupCommands(Commands):
         acls: bool = False,
         quotas: bool = False,
         skip_damaged: bool = False,
+        give_up: bool = False,
     ) -> Plan:
         """Create topics from a backup, in any cluster, with their records, settings, groups and schemas.
 
@@ -128,6 +129,7 @@ class BackupCommands(Commands):
             acls: Also add all saved ACLs.
             quotas: Also set all saved quotas.
             skip_damaged: Skip the records of damaged objects, and exit with 4.
+            give_up: End an unfinished restore into --topic as it is.
         """
         return self._change("backup restore", locals())
 
