@@ -1,5 +1,5 @@
 """Share groups and a streams group with transactions, compaction, deleted records, moves and tiered topics, under all
-faults. `tests/bench/soak.py --shares` runs many seeds."""
+faults. `tests/bench/soak.py --workload shares` runs many seeds."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 """Compaction, retention, DeleteRecords, topics that are created again and replicas that move, under kills and power
-failures. `tests/bench/soak.py --storage` runs many seeds."""
+failures. `tests/bench/soak.py --workload storage` runs many seeds."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 """Tiered storage with a failing store, under kills, power failures and changes of leader.
-`tests/bench/soak.py --tiering` runs many seeds."""
+`tests/bench/soak.py --workload tiering` runs many seeds."""
 
 from __future__ import annotations
 

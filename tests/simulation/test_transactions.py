@@ -1,5 +1,5 @@
 """Transactions of both protocols with compaction, retention, reassignments and deleted topics, under all faults.
-`tests/bench/soak.py --transactions` runs many seeds."""
+`tests/bench/soak.py --workload transactions` runs many seeds."""
 
 from __future__ import annotations
 
