@@ -50,7 +50,8 @@ HOUR_MS, EIGHT_MS = 3_600_000, 1_622_534_400_000
 ANSWERS = {
     "SELECT ship, places, places / 2 AS half FROM ships WHERE ship = 'auk'": [["auk", 1, 0]],
     "SELECT * FROM rings WHERE count > 0 ORDER BY km": [[0, ["tern"], 1], [200, ["auk"], 1]],
-    "SELECT * FROM stays ORDER BY 1": [["v1", "tern", 2, "Kiel"], ["v3", "auk", 1, "Bergen"]],
+    # The arrival of v1 is older than both changes of its ship, and so gets the ship's first row.
+    "SELECT * FROM stays ORDER BY 1": [["v1", "tern", 1, "Kiel"], ["v3", "auk", 1, "Bergen"]],
     "SELECT ship, fees, ARRAY_SORT(voyages), until FROM busy WHERE WINDOWSTART = '2021-06-01T10:00:00+02:00'": [
         ["tern", Decimal("14.75"), ["v1", "v2"], EIGHT_MS + HOUR_MS]
     ],
@@ -66,9 +67,10 @@ def write_changes(node: Node, client: SchemaRegistryClient, topic: str) -> None:
     serializer = AvroSerializer(client, json.dumps(envelope))
     node.create_topic(topic, partitions=1)
     producer = Producer({"bootstrap.servers": node.bootstrap_servers})
-    for ship, latitude in (("tern", 58.0), ("auk", 56.0), ("tern", 54.1)):
+    for hour, ship, latitude in ((2, "tern", 58.0), (3, "auk", 56.0), (4, "tern", 54.1)):
         change = {"after": {"ship": ship, "lat": latitude}, "op": "u"}
-        producer.produce(topic, serializer(change, SerializationContext(topic, "value")))
+        value = serializer(change, SerializationContext(topic, "value"))
+        producer.produce(topic, value, timestamp=EIGHT_MS + hour * HOUR_MS)
     assert producer.flush(60) == 0
 
 
