@@ -91,6 +91,21 @@ def parse_position(text: str) -> Position:
         ) from None
 
 
+def parse_spans(offsets: str) -> dict[int, tuple[int, int]]:
+    """Return the first offset and the end by partition, from a text such as 0:100-200,3:0-50. Raises UsageError."""
+    spans: dict[int, tuple[int, int]] = {}
+    for word in offsets.split(","):
+        found = re.fullmatch(r"([0-9]{1,9}):([0-9]{1,18})-([0-9]{1,18})", word.strip())
+        if found is None or int(found[2]) > int(found[3]) or int(found[1]) in spans:
+            hint = (
+                "write each offset range as PARTITION:FIRST-END (END is excluded), with FIRST at most END and one "
+                "range per partition: --offsets 0:100-200,3:0-50"
+            )
+            raise UsageError(f"--offsets: {word!r} is not a valid range", hint)
+        spans[int(found[1])] = int(found[2]), int(found[3])
+    return spans
+
+
 def _fitting(digits: str, text: str) -> int:
     if len(digits) > 19 or not -(1 << 63) < int(digits) < 1 << 63:
         raise UsageError(f"{text!r} is larger than any offset or timestamp can be")

@@ -41,10 +41,10 @@ from table import in_turn, spread, verdict  # noqa: E402
 
 from logctl.client.deadline import Deadline, now_ms  # noqa: E402
 from logctl.client.positions import list_offsets  # noqa: E402
+from logctl.client.producing.batches import OutgoingBatch  # noqa: E402
 from logctl.client.producing.transaction_requests import NO_IDENTITY, VERSION_1, Identity, TransactionRequests  # noqa: E402
 from logctl.client.routing import Cluster  # noqa: E402
 from logctl.services.mirror.model.positions import read_positions  # noqa: E402
-from logctl.services.mirror.server.batches import OutgoingBatch  # noqa: E402
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData  # noqa: E402
 from logctl.wire.records import NewRecord, build_batch  # noqa: E402
 

@@ -319,3 +319,8 @@ def rule_of(acl: AccessControlEntry) -> Rule:
         operation=word_of("operation", acl.operation),
         permission=word_of("permission", acl.permission_type),
     )
+
+
+def lacks_operation(authorized_operations: int, operation: str) -> bool:
+    """A negative value means that the broker has not reported the operations."""
+    return authorized_operations >= 0 and not authorized_operations >> code_of("operation", operation) & 1

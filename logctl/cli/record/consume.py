@@ -5,7 +5,6 @@ What the command works with is imported when it runs: its help and its usage err
 
 from __future__ import annotations
 
-import re
 import sys
 from collections.abc import Callable
 from enum import Enum
@@ -416,22 +415,13 @@ def _options(
 def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | None) -> ConsumeOptions:
     """Raises UsageError."""
 
-    from logctl.client.positions import BEGINNING, END
+    from logctl.client.positions import BEGINNING, END, parse_spans
 
     if offsets is None:
         return options
     if group is not None or (options.start, options.stop, options.partitions) != (BEGINNING, END, None):
         raise UsageError("--offsets cannot be combined with --partition, --from, --to, --follow, --idle or --group")
-    spans: dict[int, tuple[int, int]] = {}
-    for word in offsets.split(","):
-        found = re.fullmatch(r"([0-9]{1,9}):([0-9]{1,18})-([0-9]{1,18})", word.strip())
-        if found is None or int(found[2]) > int(found[3]) or int(found[1]) in spans:
-            hint = (
-                "write each offset range as PARTITION:FIRST-END (END is excluded), with FIRST at most END and one "
-                "range per partition: --offsets 0:100-200,3:0-50"
-            )
-            raise UsageError(f"--offsets: {word!r} is not a valid range", hint)
-        spans[int(found[1])] = int(found[2]), int(found[3])
+    spans = parse_spans(offsets)
     return options._replace(partitions=tuple(spans), spans=spans)
 
 

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Sequence
 
 from support.fakes.scripted import topic_id
 
+from logctl.client.producing.batches import OutgoingBatch
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition
-from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.wire import compression
 from logctl.wire.checksum import crc32c
 from logctl.wire.records import (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum
 from typing import NamedTuple
 
@@ -12,6 +13,15 @@ class OffsetRun(NamedTuple):
     source_offset: int
     target_offset: int
     length: int
+
+
+def offset_runs(source_runs: Iterable[tuple[int, int]], target_offset: int) -> list[OffsetRun]:
+    """Return the runs of a batch that the target has appended at `target_offset`."""
+    runs = []
+    for source_offset, length in source_runs:
+        runs.append(OffsetRun(source_offset, target_offset, length))
+        target_offset += length
+    return runs
 
 
 class UnmatchedRecords(NamedTuple):

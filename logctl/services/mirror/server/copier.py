@@ -32,14 +32,14 @@ from logctl.client.connection.client import await_response
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.producing.batch_sender import BatchAppended
+from logctl.client.producing.batches import OutgoingBatch
+from logctl.client.producing.batches_rewriter import halves
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.positions import PositionLog
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server import target_stops
-from logctl.services.mirror.server.batches import OutgoingBatch
-from logctl.services.mirror.server.batches_rewriter import halves
 from logctl.services.mirror.server.copier_partition import UNKNOWN_OFFSET, CopiedPartition, StopOrigin
 from logctl.services.mirror.server.copier_types import CopiedProgress, CopierLimits, CopierLost, CopierProgress
 from logctl.services.mirror.server.source_reader import SourceBatches, SourceReader, SourceStopped

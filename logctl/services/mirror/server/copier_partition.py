@@ -7,9 +7,9 @@ from enum import Enum
 from typing import Final
 
 from logctl.client.positions import TopicPartition
+from logctl.client.producing.batches import OutgoingBatch
 from logctl.services.mirror.model.definition import MirroredTopic
-from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
-from logctl.services.mirror.server.batches import OutgoingBatch
+from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, PartitionStop, StopCause, offset_runs
 from logctl.services.mirror.server.source_reader import SourceBatches
 from logctl.services.mirror.server.target_writer import TargetLane
 
@@ -111,7 +111,7 @@ class CopiedPartition(TargetLane):
             return False
         if base_offset > expected:
             self.gaps.append((start, base_offset))
-        self.runs += batch.offset_runs(base_offset)
+        self.runs += offset_runs(batch.source_runs, base_offset)
         self.last_epoch, self.last_timestamp_ms = batch.source_epoch, batch.max_timestamp_ms
         self.last_checksum = batch.source_checksum
         return True

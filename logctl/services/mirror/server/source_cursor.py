@@ -20,15 +20,15 @@ from logctl.client.consuming.aborted import batches_read
 from logctl.client.consuming.fetch_session import FetchCursor
 from logctl.client.consuming.message_sets import codec_of, is_message
 from logctl.client.positions import TopicPartition
-from logctl.services.mirror.model.definition import MirroredTopic
-from logctl.services.mirror.model.progress import CopyPosition, PartitionStop
-from logctl.services.mirror.server import source_stops
-from logctl.services.mirror.server.batches_rewriter import (
+from logctl.client.producing.batches_rewriter import (
     BatchRewriter,
     DamagedRecords,
     OversizedRecord,
     PartitionRewrite,
 )
+from logctl.services.mirror.model.definition import MirroredTopic
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop
+from logctl.services.mirror.server import source_stops
 from logctl.wire import compression
 from logctl.wire.errors import WireError
 from logctl.wire.records import (

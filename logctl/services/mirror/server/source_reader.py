@@ -22,13 +22,13 @@ from logctl.client.consuming.fetch_session import FetchOptions
 from logctl.client.consuming.fetcher import Fetched, PartitionFetcher
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
+from logctl.client.producing.batches import OutgoingBatch
+from logctl.client.producing.batches_rewriter import BatchRewriter
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Metadata, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop
 from logctl.services.mirror.server import source_stops
-from logctl.services.mirror.server.batches import OutgoingBatch
-from logctl.services.mirror.server.batches_rewriter import BatchRewriter
 from logctl.services.mirror.server.source_cursor import SourceCursor
 from logctl.services.mirror.server.source_holes import HoleFinder
 from logctl.wire import errors

@@ -10,10 +10,10 @@ from typing import Final
 
 from logctl.client.admin.group_states import named_groups
 from logctl.client.positions import TopicPartition
+from logctl.client.producing.batches_rewriter import DamagedRecords, OversizedRecord
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.model.topic_stops import last_copy_advice
-from logctl.services.mirror.server.batches_rewriter import DamagedRecords, OversizedRecord
 from logctl.services.mirror.server.source_holes import SourceHole
 
 TOMBSTONES_GIVEN_UP: Final = 0

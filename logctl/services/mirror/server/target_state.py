@@ -9,12 +9,12 @@ from logctl.client.connection.client import await_response
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.producing.batch_sender import BatchRefused
+from logctl.client.producing.batches import OutgoingBatch
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model.names import offsets_topic, positions_topic
 from logctl.services.mirror.model.positions import PositionLog
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
-from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.copier_types import CopierLost
 from logctl.services.mirror.server.target_writer import REFUSALS, TargetLane, TargetWriter
 from logctl.wire.primitives import ZERO_UUID

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.producing.batches import OutgoingBatch
 from logctl.client.service_records import customary_format
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
-from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.copier_partition import CopiedPartition
 from logctl.services.mirror.server.target_writer import RECORD_REFUSALS, TargetRefusal
 from logctl.wire import errors

@@ -22,10 +22,10 @@ from logctl.client.producing.batch_sender import (
     ProduceFlight,
     SendFailure,
 )
+from logctl.client.producing.batches import OutgoingBatch
+from logctl.client.producing.rate_limit import RateLimit
 from logctl.client.routing import Cluster, refusal
-from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.copier_types import CopierLimits, CopierLost
-from logctl.services.mirror.server.rate_limit import RateLimit
 from logctl.services.mirror.server.target_transaction import EPOCH_LOST, TargetTransaction
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID

@@ -8,9 +8,9 @@ import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 from support.generators.source_logs import TOPIC, copied, laid_out, resealed, start_at
 
-from logctl.services.mirror.model.progress import OffsetRun, PartitionStop, StopCause
-from logctl.services.mirror.server.batches import OutgoingBatch
-from logctl.services.mirror.server.batches_rewriter import BatchRewriter
+from logctl.client.producing.batches import OutgoingBatch
+from logctl.client.producing.batches_rewriter import BatchRewriter
+from logctl.services.mirror.model.progress import OffsetRun, PartitionStop, StopCause, offset_runs
 from logctl.services.mirror.server.source_cursor import SourceCursor
 from logctl.wire import compression
 from logctl.wire.errors import WireError
@@ -212,7 +212,7 @@ def test_markers_and_aborted_batches_are_passed_and_leave_gaps_in_the_runs() -> 
     log = [plain(0, b"a", **own), plain(1, b"b"), marker(2, commit=False), plain(3, b"c", b"d", **own)]
     cursor = cursor_at()
     [batch], _ = read(cursor, [*log, marker(5, commit=True)], aborted_transactions=[AbortedTransaction(9, 0)])
-    assert (batch.offset_runs(100), cursor.offset) == ([OffsetRun(1, 100, 1), OffsetRun(3, 101, 2)], 6)
+    assert (offset_runs(batch.source_runs, 100), cursor.offset) == ([OffsetRun(1, 100, 1), OffsetRun(3, 101, 2)], 6)
 
 
 def test_a_record_above_the_limit_names_the_size_that_is_enough() -> None:

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from logctl.services.mirror.server.rate_limit import RateLimit
+from logctl.client.producing.rate_limit import RateLimit
 
 
 @pytest.mark.parametrize("seed", range(5))

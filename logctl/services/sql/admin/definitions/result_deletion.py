@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final, TypedDict
 
+from logctl.admin.acls.rules import lacks_operation
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, Plan, Risk, Step
@@ -33,7 +34,7 @@ from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
 from logctl.services.sql.admin.definitions.new_queries import existing_topic, refuse_reserved_topic
 from logctl.services.sql.admin.definitions.plans import QUERY
 from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
-from logctl.services.sql.admin.queries.rights import lacks_operation, refuse_author_without_rights
+from logctl.services.sql.admin.queries.rights import refuse_author_without_rights
 from logctl.services.sql.model.definitions import QueryDefinition, query_document, query_from
 from logctl.services.sql.model.status import STALE_AFTER_MS, query_group
 

@@ -18,7 +18,7 @@ from logctl.admin.acls import acls
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
 from logctl.admin.acls.acls import RulesArguments, revocation_effects
 from logctl.admin.acls.explanations import AccessCase, explain
-from logctl.admin.acls.rules import ANYWHERE, Filter, Rule, code_of, rule_from
+from logctl.admin.acls.rules import ANYWHERE, Filter, Rule, lacks_operation, rule_from
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Undo
@@ -94,11 +94,6 @@ def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefi
             f"the author of a continuous query needs the rights that the query uses, and this login lacks {named}",
             "ask an administrator to grant these rights with `logctl acl grant`, or to define the query",
         )
-
-
-def lacks_operation(authorized_operations: int, operation: str) -> bool:
-    """A negative value means that the broker has not reported the operations."""
-    return authorized_operations >= 0 and not authorized_operations >> code_of("operation", operation) & 1
 
 
 # -- granting ----------------------------------------------------------------------------------------------------------

@@ -23,8 +23,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from logctl.services.mirror.server.batches import OutgoingBatch
-from logctl.services.mirror.server.batches_encoding import (
+from logctl.client.producing.batches import OutgoingBatch
+from logctl.client.producing.batches_encoding import (
     LONGEST_HEAD_BYTES,
     EncodedRecords,
     SourceRows,

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from logctl.services.mirror.server.batches import SourceRun
+from logctl.client.producing.batches import SourceRun
 from logctl.wire import record_columns
 from logctl.wire.record_columns import Bytes, Numbers
 from logctl.wire.records import BatchHeader, InvalidRecord

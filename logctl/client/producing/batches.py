@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from logctl.client.producing.batch_sender import EncodedBatch
-from logctl.services.mirror.model.progress import OffsetRun
 
 SourceRun = tuple[int, int]
 """The first of several consecutive source offsets, and their number."""
@@ -35,11 +34,3 @@ class OutgoingBatch(EncodedBatch):
     def next_offset(self) -> int:
         """The source offset behind the last record."""
         return sum(self.source_runs[-1])
-
-    def offset_runs(self, target_offset: int) -> list[OffsetRun]:
-        """The runs of this batch, once the target has appended the batch at `target_offset`."""
-        runs = []
-        for source_offset, length in self.source_runs:
-            runs.append(OffsetRun(source_offset, target_offset, length))
-            target_offset += length
-        return runs
