@@ -29,7 +29,7 @@ _OF_OPTION: Final[dict[str, str | list[str]]] = {
 }  # fmt: skip
 """Option -> what its value is, where its word in the help does not say so."""
 _OF_ARGUMENT: Final[dict[str, str | list[str]]] = {
-    "topic clone SOURCE": "TOPIC",
+    "topic clone SOURCE": "TOPIC", "record copy SOURCE": "TOPIC", "record copy TARGET": "TOPIC",
     "group clone-offsets FROM": "GROUP", "group clone-offsets TO": "GROUP",
     "stream list APPLICATION": "GROUP", "stream describe APPLICATION": "GROUP", "stream reset APPLICATION": "GROUP",
     "acl preset streams APPLICATION": "GROUP",

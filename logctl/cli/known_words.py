@@ -213,6 +213,7 @@ _ROWS: Final[dict[str, Meaning]] = {
         },
         Advice("use --to-earliest, --to-latest, --to-offset OFFSET or --to-datetime TIME"),
     ),
+    "record copy --to-context|--to-cluster|--to-bootstrap": _use("record copy SOURCE TARGET --from-context FROM -C TO"),
     "group reset --to-group": _use("group clone-offsets FROM TO"),
     "group describe -m|--print-members|-c|--print-commits|--offsets": _use("group members", "group lag"),
     # ACLs, quotas and users.

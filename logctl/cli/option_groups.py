@@ -61,6 +61,11 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
             True,
         ),
     ),
+    "record copy": (
+        OptionGroup("Range", "partition from to max-messages group"),
+        OptionGroup("Filters", "offsets key search grep key-regex header tombstones invert", True),
+        OptionGroup("More", "from-bootstrap origin-headers partitioner allow-repeats", True),
+    ),
     "record consume": (
         OptionGroup("Filters", "key search"),
         OptionGroup("Printing", "output print decode count"),

@@ -1,19 +1,22 @@
-"""Reads of the offsets of records."""
+"""The offsets of records, and their copy to another topic."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import TYPE_CHECKING, Annotated, Literal, TypedDict
 
 from logctl.admin.catalogue.read_registry import BY_TOPIC, Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.registry import change
+from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
 from logctl.admin.listings.units import time_reading
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.offsets import LogOffsets
     from logctl.client.positions import TopicPartition
@@ -117,3 +120,143 @@ def _item(place: TopicPartition, offsets: LogOffsets) -> PartitionOffsets:
         "timestamp_ms": spot.timestamp_ms if spot.timestamp_ms >= 0 else None,
         "leader_epoch": spot.leader_epoch if spot.leader_epoch >= 0 else None,
     }
+
+
+@change(
+    actions="copy.records",
+    risk=Risk.DESTRUCTIVE,
+    example={"source": "orders", "target": "orders-replay", "start": "2h", "create": True},
+    restricted_by=(
+        "partitions",
+        "start",
+        "stop",
+        "offsets",
+        "max_messages",
+        "group",
+        "key",
+        "key_regex",
+        "grep",
+        "headers",
+        "search",
+    ),
+)
+def copy(
+    source: Annotated[str, Argument("The topic to read.", "SOURCE")],
+    target: Annotated[str | None, Argument("The topic to write; omit it with --to-origin.", "TARGET")] = None,
+    *,
+    to_origin: Annotated[bool, Argument("Send each dead letter back to the topic that its headers name.")] = False,
+    create: Annotated[bool, Argument("Create a missing target, with the source's number of partitions.")] = False,
+    partitions: Annotated[
+        tuple[str, ...], Argument("Read only this partition. May be repeated.", "N", "--partition", aliases=("-p",))
+    ] = (),
+    start: Annotated[
+        str | None,
+        Argument(
+            "Start at an offset, a time such as '10m ago', or -N for each partition's last N records.",
+            "POSITION",
+            "--from",
+        ),
+    ] = None,
+    stop: Annotated[str | None, Argument("Stop before this offset or time.", "POSITION", "--to")] = None,
+    offsets: Annotated[
+        str | None, Argument("Read only these offset ranges, without END: 0:100-200,3:0-50.", "PARTITION:FIRST-END,...")
+    ] = None,
+    max_messages: Annotated[
+        int | None, Argument("Copy at most this number of matching records.", aliases=("-n",))
+    ] = None,
+    group: Annotated[
+        str | None,
+        Argument(
+            "Start at this consumer group's offsets and commit the progress: a later run copies only new records.",
+            "GROUP",
+            aliases=("-g",),
+        ),
+    ] = None,
+    key: Annotated[str | None, Argument("Copy only records whose key matches this shell pattern.", "PATTERN")] = None,
+    key_regex: Annotated[
+        str | None, Argument("Copy only records whose key contains a match of this regular expression.", "REGEX")
+    ] = None,
+    grep: Annotated[
+        str | None,
+        Argument(
+            "Copy only records whose value contains a match of this regular expression.",
+            "REGEX",
+            aliases=("--value-regex",),
+        ),
+    ] = None,
+    headers: Annotated[
+        tuple[str, ...],
+        Argument(
+            "Copy only records with this header, whose value must match PATTERN if given. May be repeated.",
+            "NAME[=PATTERN]",
+            "--header",
+            aliases=("-H",),
+        ),
+    ] = (),
+    search: Annotated[
+        str | None, Argument("Copy only the records that `record consume --search` finds.", "EXPRESSION")
+    ] = None,
+    tombstones: Annotated[bool, Argument("Copy only records whose value is null.")] = False,
+    invert: Annotated[bool, Argument("Invert the record filters.")] = False,
+    rate: Annotated[float | None, Argument("Records to copy per second. Default: unlimited.")] = None,
+    timestamps: Annotated[
+        Literal["keep", "now"] | None,
+        Argument("Timestamps of the copies. Default: keep, but now with --origin-headers."),
+    ] = None,
+    partitioner: Annotated[
+        str | None,
+        Argument(
+            "Choose partitions by this hash of the key, such as murmur2 or crc32. Default: keep the partition numbers "
+            "if both topics have equally many partitions.",
+            "NAME",
+        ),
+    ] = None,
+    origin_headers: Annotated[
+        bool, Argument("Add the headers logctl.origin.*, with which --to-origin can send the copies back.")
+    ] = False,
+    allow_repeats: Annotated[
+        bool, Argument("Use no transactions, so records may repeat after an interruption.")
+    ] = False,
+    from_context: Annotated[
+        str | None,
+        Argument("Read the source from the cluster of this context; -C selects the target's cluster.", "NAME"),
+    ] = None,
+    from_bootstrap: Annotated[
+        str | None, Argument("Read the source from the cluster at this address.", "HOST:PORT,...")
+    ] = None,
+) -> Unresolved:
+    """Copy records to another topic, or send dead letters back to their origin.
+
+    Copies cannot be undone, and replace the values in a compacted topic. Repeat the command to continue an interrupted
+    copy.
+
+    Details:
+    The command copies committed records, up to the end offsets of its preview. Keys, values, tombstones and headers
+    stay byte for byte, and each key keeps its order. Within one cluster, transactions deliver each record once;
+    otherwise an interruption may repeat records. A record that the target refuses stops the copy. --to-origin reads the
+    headers of Spring for Apache Kafka, Connect, Streams, share groups and --origin-headers. Exits with 4 if a record
+    had no usable origin, or was deleted before it was read.
+    """
+    from logctl.admin.copying.arguments import CopyFilters
+    from logctl.admin.copying.operation import CopyRecords
+    from logctl.client.connection.client import parse_addresses
+
+    if (target is not None) == to_origin:
+        raise UsageError("a copy needs either a target topic or --to-origin")
+    if from_context and from_bootstrap:
+        raise UsageError("--from-context and --from-bootstrap cannot be combined")
+    cluster = ",".join(map(str, parse_addresses(from_bootstrap))) if from_bootstrap else from_context
+    filters = CopyFilters(
+        key=key,
+        key_regex=key_regex,
+        grep=grep,
+        headers=list(headers),
+        search=search,
+        tombstones=tombstones,
+        invert=invert,
+    )
+    keeps_timestamps = timestamps == "keep" if timestamps else not origin_headers
+    selection = partitions, start, stop, offsets, max_messages, filters, group
+    return CopyRecords(
+        source, target, cluster, *selection, origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
+    )

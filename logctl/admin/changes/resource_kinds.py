@@ -100,6 +100,7 @@ _KAFKA: Final = {
     "member": "logctl.admin.groups.kinds",
     "compaction": "logctl.admin.compaction.compaction",
     "config": "logctl.admin.configs.changes",
+    "copy": "logctl.admin.copying.kinds",
     "feature": "logctl.admin.nodes.features",
     "log": "logctl.admin.topics.delete_records",
     "partition": "logctl.admin.partitions.elections",

@@ -16,7 +16,7 @@ from logctl.common.patterns import matches
 
 _NAME_IN: Final = {
     "topic": {
-        **dict.fromkeys(("topic", "compaction", "tier"), "(.+)"),
+        **dict.fromkeys(("topic", "compaction", "copy", "tier"), "(.+)"),
         **dict.fromkeys(("partition", "log", "replicas", "replica-dir", "move"), "([^:]+):.*"),
         "open-transaction": r"(.+)-\d+@.*",
     },

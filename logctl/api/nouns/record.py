@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from logctl.api.commands import Commands
+from logctl.api.plans import Plan
 from logctl.api.results import Rows
 from logctl.api.values import OMITTED, Names, Numbers, Time
 
@@ -13,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class RecordCommands(Commands):
-    """Reads of the offsets of records."""
+    """The offsets of records, and their copy to another topic."""
 
     def offsets(
         self,
@@ -37,3 +38,64 @@ class RecordCommands(Commands):
             exclude_internal: Leave out internal topics.
         """
         return self._read("record offsets", locals())
+
+    def copy(
+        self,
+        source: str,
+        target: str | None = None,
+        *,
+        to_origin: bool = False,
+        create: bool = False,
+        partition: Numbers = OMITTED,
+        from_: str = OMITTED,
+        to: str = OMITTED,
+        offsets: Names = OMITTED,
+        max_messages: int = OMITTED,
+        group: str = OMITTED,
+        key: str = OMITTED,
+        key_regex: str = OMITTED,
+        grep: str = OMITTED,
+        header: Names = OMITTED,
+        search: str = OMITTED,
+        tombstones: bool = False,
+        invert: bool = False,
+        rate: float | None = None,
+        timestamps: Literal["keep", "now"] | None = None,
+        partitioner: str | None = None,
+        origin_headers: bool = False,
+        allow_repeats: bool = False,
+        from_context: str | None = None,
+        from_bootstrap: Names | None = None,
+    ) -> Plan:
+        """Copy records to another topic, or send dead letters back to their origin.
+
+        Returns the plan of `logctl record copy`; its `apply()` makes the change.
+
+        Args:
+            source: The topic to read.
+            target: The topic to write; omit it with --to-origin.
+            to_origin: Send each dead letter back to the topic that its headers name.
+            create: Create a missing target, with the source's number of partitions.
+            partition: Read only this partition. May be repeated.
+            from_: Start at an offset, a time such as '10m ago', or -N for each partition's last N records.
+            to: Stop before this offset or time.
+            offsets: Read only these offset ranges, without END: 0:100-200,3:0-50.
+            max_messages: Copy at most this number of matching records.
+            group: Start at this consumer group's offsets and commit the progress: a later run copies only new records.
+            key: Copy only records whose key matches this shell pattern.
+            key_regex: Copy only records whose key contains a match of this regular expression.
+            grep: Copy only records whose value contains a match of this regular expression.
+            header: Copy only records with this header, whose value must match PATTERN if given. May be repeated.
+            search: Copy only the records that `record consume --search` finds.
+            tombstones: Copy only records whose value is null.
+            invert: Invert the record filters.
+            rate: Records to copy per second. Default: unlimited.
+            timestamps: Timestamps of the copies. Default: keep, but now with --origin-headers.
+            partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: keep the
+                partition numbers if both topics have equally many partitions.
+            origin_headers: Add the headers logctl.origin.*, with which --to-origin can send the copies back.
+            allow_repeats: Use no transactions, so records may repeat after an interruption.
+            from_context: Read the source from the cluster of this context; -C selects the target's cluster.
+            from_bootstrap: Read the source from the cluster at this address.
+        """
+        return self._change("record copy", locals())

@@ -118,7 +118,7 @@ ForGroup = Annotated[
         "--group",
         metavar="GROUP",
         help="Read as a member of this consumer group: start at its committed offsets, and commit the progress. "
-        "--from applies only where the group has no offset.",
+        "--from applies only where the group has no offset. To fill another topic, use `record copy`.",
     ),
 ]
 Include = Annotated[

@@ -58,6 +58,8 @@ NOT_YET: Final = frozenset(
 )
 """Returned before the append. Other retriable errors, NOT_LEADER_OR_FOLLOWER among them, may follow an append."""
 TOO_LARGE: Final = frozenset((errors.MESSAGE_TOO_LARGE, errors.RECORD_LIST_TOO_LARGE))
+RECORD_REFUSALS: Final = TOO_LARGE | {errors.CORRUPT_MESSAGE, errors.INVALID_RECORD, errors.INVALID_TIMESTAMP}
+"""Caused by single records, or by their size together."""
 
 
 class SendableBatch(Protocol):

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import sys
 from bisect import bisect_right
+from collections.abc import Iterator
 from itertools import groupby
 from typing import Final, NamedTuple
 
@@ -202,6 +203,14 @@ def halves(batch: OutgoingBatch) -> list[OutgoingBatch]:
     return rewrite.batches
 
 
+def rewritten_rows(rows: SourceRows, codec: int, max_batch_bytes: int) -> PartitionRewrite:
+    """Return the batches for these records. With a `fault`, the batches also have the records behind the fault."""
+    rewrite, ends = PartitionRewrite(0, max_batch_bytes), np.cumsum(rows.body_bytes + LONGEST_HEAD_BYTES).data
+    for records in encode(rows, list(_batch_starts(ends, 0, len(ends), max_batch_bytes))):
+        _append(rewrite, records, codec)
+    return rewrite
+
+
 def _rows(unpacked: list[_Unpacked]) -> SourceRows:
     rewrites, _, _, headers, payloads = zip(*unpacked, strict=True)
     return read_rows(headers, payloads, [rewrite.since for rewrite in rewrites])
@@ -237,12 +246,18 @@ def _cuts(unpacked: list[_Unpacked], rows: SourceRows) -> tuple[list[int], list[
         row, end = rows.first_rows[batch], rows.first_rows[batch + len(members)]
         batch += len(members)
         rewrite, codec = members[0].rewrite, max(member.codec for member in members)
-        room_bytes = min(rewrite.max_batch_bytes, _LARGEST_NEW_BYTES) - HEADER_BYTES
-        while row < end:
-            cuts.append(row)
+        for start in _batch_starts(ends, row, end, rewrite.max_batch_bytes):
+            cuts.append(start)
             owners.append((rewrite, codec))
-            row = max(row + 1, bisect_right(ends, (ends[row - 1] if row else 0) + room_bytes, row, end))
     return cuts, owners
+
+
+def _batch_starts(ends: memoryview, row: int, end: int, max_batch_bytes: int) -> Iterator[int]:
+    """Yield the first row of each batch for a range of rows. `ends`: the running total of the rows' sizes."""
+    room_bytes = min(max_batch_bytes, _LARGEST_NEW_BYTES) - HEADER_BYTES
+    while row < end:
+        yield row
+        row = max(row + 1, bisect_right(ends, (ends[row - 1] if row else 0) + room_bytes, row, end))
 
 
 def _append(rewrite: PartitionRewrite, records: EncodedRecords, codec: int) -> None:

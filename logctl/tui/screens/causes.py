@@ -148,21 +148,23 @@ def remedy_actions(incident: Item) -> list[Action]:
 
 
 def skip_actions(store: ReadingStore, topic: str, partition: int, offset: int) -> list[Action]:
-    """Return the actions that skip this record, for each group or sink that is stalled at it. A single action has
-    the key that it has on the cause."""
+    """Return the actions that skip this record, for each group or sink that is stalled at it, and the action that
+    copies the record first. A single skip has the key that it has on the cause."""
     position = {"topic": topic, "partition": partition, "offset": offset}
-    skips = [
+    remedies = [
         (cause["subject"], remedy)
         for cause in shown_causes(store)
         if any(remedy["record"] == position for remedy in cause["remedies"])
         for remedy in cause["remedies"]
-        if remedy["change"] == "group reset"
     ]
-    key = REMEDY_KEYS[1] if len(skips) == 1 else ""
-    return [
-        _remedy_action(f"messages.remedy-{number}", key, {**remedy, "label": f"skip for {subject}"})
-        for number, (subject, remedy) in enumerate(skips, 1)
+    skips = [
+        {**remedy, "label": f"skip for {subject}"} for subject, remedy in remedies if remedy["change"] == "group reset"
     ]
+    copies = [{**remedy, "label": "set aside first"} for _, remedy in remedies if remedy["change"] == "record copy"]
+    keyed = [(REMEDY_KEYS[1] if len(skips) == 1 else "", skip) for skip in skips] + [
+        (REMEDY_KEYS[2], copy) for copy in copies[:1]
+    ]
+    return [_remedy_action(f"messages.remedy-{number}", *entry) for number, entry in enumerate(keyed, 1)]
 
 
 def _remedy_action(name: str, key: str, remedy: Item) -> Action:

@@ -132,6 +132,7 @@ LEFT_OUT = {
         "reassign cancel", "partition cancel-move", "reassign throttle set", "compact restore", "group remove-members",
         "txn abort", "txn terminate",
     ),
+    "the reader compares no records; integration/admin/test_record_copy.py checks the laws": ("record copy",),
     "needs a second log directory": ("logdir move",),
     "needs a login": ("token",),
     "needs a store": ("tier", "backup"),

@@ -47,6 +47,11 @@ def mirror_maker_jars() -> list[Path]:
     return _jars("mirror-maker", *artifacts, f"org.apache.logging.log4j:log4j-slf4j-impl:{LOG4J}")
 
 
+def spring_jars() -> list[Path]:
+    """Spring for Apache Kafka with its own Kafka client."""
+    return _jars("spring", "org.springframework.kafka:spring-kafka:3.3.10")
+
+
 def quixstreams_python() -> Path:
     def install(folder: Path) -> None:
         _run(sys.executable, "-m", "venv", str(folder))

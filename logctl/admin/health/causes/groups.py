@@ -18,7 +18,16 @@ from logctl.admin.health.causes.expiry import expiry_threats
 from logctl.admin.health.causes.group_setup import setup_causes
 from logctl.admin.health.causes.hooks import GroupAdvice
 from logctl.admin.health.causes.merging import with_groups_merged
-from logctl.admin.health.causes.model import SHOW_HISTORY, Cause, Remedy, cause, change_remedy, positional, read_remedy
+from logctl.admin.health.causes.model import (
+    SHOW_HISTORY,
+    Cause,
+    Remedy,
+    cause,
+    change_remedy,
+    positional,
+    read_remedy,
+    set_aside_remedy,
+)
 from logctl.admin.health.causes.settings import duration_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
 from logctl.admin.lag.words import (
@@ -150,6 +159,7 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         remedies.append(
             _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
         )
+        remedies.append(set_aside_remedy(entry.topic, entry.partition, entry.oldest_offset))
         if backlog.members:
             hint += (
                 "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "

@@ -111,6 +111,8 @@ def carries_out(change: MadeChange, remedy: Remedy, cause_kind: str) -> bool:
         return False
     if remedy["change"] == "reassign execute":  # every goal is planned as the same moves
         return _options_of(remedy["command"])[0] in change.options
+    if remedy["change"] == "record copy":
+        return change.words >= {remedy["arguments"]["source"], *re.findall(r"\d+", remedy["arguments"]["offsets"])}
     if remedy["change"] == "partition elect":
         return ("unclean" in remedy["arguments"]) == ("unclean" in map(str.lower, change.words))
     if remedy["change"] in ("quota set", "quota unset"):

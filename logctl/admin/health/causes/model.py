@@ -145,6 +145,15 @@ def change_remedy(label: str, change: str, **arguments: Any) -> Remedy:
     return {"label": label, "command": command, "change": change, "arguments": arguments, "record": None}
 
 
+def set_aside_remedy(topic: str, partition: int, offset: int) -> Remedy:
+    """Return the remedy that keeps a record which is to be skipped, in a form that --to-origin can send back."""
+    target, offsets = f"{topic[:245]}-dlt", f"{partition}:{offset}-{offset + 1}"
+    label = f"before skipping, copy the record to topic {target}"
+    return change_remedy(
+        label, "record copy", source=topic, target=target, offsets=offsets, origin_headers=True, create=True
+    )
+
+
 def start_remedy(label: str, node_ids: Sequence[int], data: str | None = None) -> Remedy:
     """Without --detach the shell would run a node of the default data folder in the foreground."""
     remedy = change_remedy(label, "node start", nodes=list(node_ids), **({"data": data} if data else {}))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Unexplained
 from logctl.admin.health.causes.hooks import HealthReader
-from logctl.admin.health.causes.model import Cause, cause, change_remedy, positional, read_remedy
+from logctl.admin.health.causes.model import Cause, cause, change_remedy, positional, read_remedy, set_aside_remedy
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.cluster_view import ClusterView
@@ -97,6 +97,7 @@ def _record_cause(finding: HealthFinding, failure: RecordFailure) -> Cause:
             hint += "; or skip the record, and then restart the connector"
             target = {"groups": [failure.group], "topic": [f"{topic}:{number}"], "to_offset": offset + 1}
             remedies.append(change_remedy("skip the record", "group reset", **target))
+            remedies.append(set_aside_remedy(topic, number, offset))
     dead_letters = f"dlq-{re.sub(r'[^A-Za-z0-9._-]', '-', name)}"[:249]
     settings = {
         "errors.tolerance": "all",

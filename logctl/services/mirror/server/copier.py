@@ -31,7 +31,7 @@ from logctl.client.admin.partition_offsets import edges
 from logctl.client.connection.client import await_response
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.producing.batch_sender import BatchAppended
+from logctl.client.producing.batch_sender import RECORD_REFUSALS, BatchAppended
 from logctl.client.producing.batches import OutgoingBatch
 from logctl.client.producing.batches_rewriter import halves
 from logctl.client.routing import Cluster
@@ -46,7 +46,7 @@ from logctl.services.mirror.server.source_reader import SourceBatches, SourceRea
 from logctl.services.mirror.server.target_check import check_targets, known_offsets, with_foreign_gaps
 from logctl.services.mirror.server.target_state import StateWriter
 from logctl.services.mirror.server.target_transaction import TargetTransaction, lost_when_away
-from logctl.services.mirror.server.target_writer import RECORD_REFUSALS, REFUSALS, TargetRefusal, TargetWriter
+from logctl.services.mirror.server.target_writer import REFUSALS, TargetRefusal, TargetWriter
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 

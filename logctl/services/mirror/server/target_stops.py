@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.producing.batch_sender import RECORD_REFUSALS
 from logctl.client.producing.batches import OutgoingBatch
 from logctl.client.service_records import customary_format
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server.copier_partition import CopiedPartition
-from logctl.services.mirror.server.target_writer import RECORD_REFUSALS, TargetRefusal
+from logctl.services.mirror.server.target_writer import TargetRefusal
 from logctl.wire import errors
 
 _GOES_ON: Final = "copying then continues"

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.producing.batch_sender import (
-    TOO_LARGE,
+    RECORD_REFUSALS,
     BatchAppended,
     BatchRefused,
     BatchSender,
@@ -36,8 +36,6 @@ _SLOW_RESPONSE_S: Final = 2.0
 _BATCH_OBJECT_BYTES: Final = 250
 _RUN_OBJECT_BYTES: Final = 100
 
-RECORD_REFUSALS: Final = TOO_LARGE | {errors.CORRUPT_MESSAGE, errors.INVALID_RECORD, errors.INVALID_TIMESTAMP}
-"""Caused by single records, or by their size together."""
 REFUSALS: Final = RECORD_REFUSALS | {
     errors.INVALID_TOPIC_EXCEPTION,
     errors.POLICY_VIOLATION,

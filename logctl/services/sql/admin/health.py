@@ -199,7 +199,7 @@ def _joined_cause(unexplained: Unexplained, subject: str, title: str) -> Iterato
 def amend_group_cause(group_cause: Cause, group: str) -> None:
     """Remove the remedy that resets the group of a continuous query: the offsets must match the query's state."""
     if (query_id := query_of_group(group)) is not None:
-        kept = [remedy for remedy in group_cause["remedies"] if remedy["change"] != "group reset"]
+        kept = [remedy for remedy in group_cause["remedies"] if remedy["change"] not in ("group reset", "record copy")]
         group_cause["remedies"] = [read_remedy("describe the query", ["sql", "query", "describe", query_id]), *kept]
         group_cause["hint"] = (
             f"group {group} holds the offsets of continuous query {query_id}; changing them breaks the query"

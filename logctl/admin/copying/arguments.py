@@ -1,0 +1,72 @@
+"""What a plan stores about a copy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, TypedDict, cast
+
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Resource
+from logctl.admin.listings.wording import with_noun
+
+COPY_ACTION: Final = "copy.records"
+NAME_PREFIX: Final = "logctl-copy-"
+"""Begins the transactional id of a copy, and the name of its temporary group."""
+
+
+class CopyFilters(TypedDict):
+    key: str | None
+    key_regex: str | None
+    grep: str | None
+    headers: list[str]
+    search: str | None
+    tombstones: bool
+    invert: bool
+
+
+class CopyTarget(TypedDict):
+    partitions: int
+    is_empty: bool
+
+
+class RecordCopy(TypedDict):
+    id: str  # names the stored progress
+    request: str  # the digest by which a repeated command finds this copy
+    source: str
+    source_id: str
+    source_cluster: str | None  # a context or addresses; None: the target's cluster
+    source_cluster_id: str | None
+    spans: list[list[int]]  # partition, first offset, end
+    filters: CopyFilters
+    targets: dict[str, CopyTarget]  # no other topic is written
+    target_ids: dict[str, str]
+    to_origin: bool
+    origin_headers: bool
+    partitioner: str
+    keeps_partitions: bool
+    keeps_timestamps: bool
+    rate: float | None
+    group: str | None
+    repeats_because: str  # why the copy has no transactions; empty with transactions
+
+
+def copies_in(plan: Plan) -> Iterator[RecordCopy]:
+    return (cast("RecordCopy", step.arguments) for step in plan.steps if step.action == COPY_ACTION)
+
+
+def copy_resource(copy: RecordCopy) -> Resource:
+    return Resource("copy", copy["source"] if copy["to_origin"] else next(iter(copy["targets"])))
+
+
+def transactional_id_of(copy: RecordCopy) -> str:
+    """Return the transactional id. All copies of a source with one group share the id, and so fence each other."""
+    return NAME_PREFIX + (f"{copy['group']}-{copy['source']}" if copy["group"] else copy["id"])
+
+
+def progress_group(copy: RecordCopy) -> str:
+    return copy["group"] or NAME_PREFIX + copy["id"]
+
+
+def targets_text(copy: RecordCopy) -> str:
+    """Return the targets in words. A copy that only moves its group has no target."""
+    return with_noun("topic", copy["targets"]) if copy["targets"] else "their origins"

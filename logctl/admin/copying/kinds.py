@@ -1,0 +1,63 @@
+"""The action that copies records, and its effects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from logctl.admin.changes.action import action
+from logctl.admin.changes.effect import Effect, StepContext
+from logctl.admin.changes.events import Outcomes, RunningAction
+from logctl.admin.changes.executor import naming_bad_arguments
+from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.admin.changes.snapshot import Observe, Resource, SnapshotRequest
+from logctl.admin.contexts.session import Session
+from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copies_in
+from logctl.admin.copying.checks import check_other_guard, check_topics
+from logctl.admin.copying.consequences import reader_consequences, record_consequences
+from logctl.admin.copying.source import source_session
+from logctl.client.admin.configs import Entity
+
+
+def _effects(copy: RecordCopy, context: StepContext) -> Iterator[Effect]:
+    """Yield the effects: consumers act on the copies, and in a compacted topic the copies replace values."""
+    if missing := sorted(RecordCopy.__required_keys__ - copy.keys()):
+        raise KeyError(missing[0])
+    names = tuple(copy["targets"])
+    seen = context.observe(SnapshotRequest(names, settings=tuple(Entity("topic", name) for name in names)))
+    for name in filter(seen.topics.__contains__, names):
+        values = {config.name: config.value for config in seen.settings.get(Entity("topic", name), ())}
+        replaces = "compact" in (values.get("cleanup.policy") or "compact") and not copy["targets"][name]["is_empty"]
+        yield Effect(Risk.DESTRUCTIVE if replaces else Risk.DISRUPTIVE, "", Resource("topic", name), replaces)
+    if copy["group"]:
+        yield Effect(Risk.DISRUPTIVE, resource=None if copy["source_cluster"] else Resource("group", copy["group"]))
+
+
+@action(COPY_ACTION, _effects, words="copy records", explains_errors=True, shared_name="log.copy")
+def copy_records(session: Session, arguments: RecordCopy, dry: bool) -> Outcomes | RunningAction:
+    if dry:
+        return {}
+    from logctl.admin.copying.run import run_copy
+
+    return run_copy(session, arguments)
+
+
+def _check_steps(plan: Plan, session: Session, read: Observe) -> Plan:
+    for copy in copies_in(plan):
+        with naming_bad_arguments(len(plan.steps) - 1), source_session(session, copy["source_cluster"]) as source:
+            check_topics(session, source, copy)
+            if copy["group"] and copy["source_cluster"]:
+                check_other_guard(source, copy["group"])
+    return plan
+
+
+COPY_KIND: Final = ResourceKind(
+    "copy",
+    actions=(copy_records,),
+    consequences=(record_consequences, reader_consequences),
+    check_steps=_check_steps,
+    shown_by="record offsets",
+    previews_states=False,
+    names_plan=True,
+)

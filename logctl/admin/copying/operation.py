@@ -1,0 +1,278 @@
+"""Plans a copy: its offsets, its targets, and whether it can use transactions."""
+
+from __future__ import annotations
+
+import json
+import math
+import secrets
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from hashlib import sha256
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Step, merge_plans
+from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
+from logctl.admin.contexts.record_settings import partitioner_of, record_settings
+from logctl.admin.contexts.session import Session
+from logctl.admin.copying import checks
+from logctl.admin.copying.arguments import (
+    COPY_ACTION,
+    CopyFilters,
+    CopyTarget,
+    RecordCopy,
+    copies_in,
+    copy_resource,
+    targets_text,
+)
+from logctl.admin.copying.kinds import copy_records
+from logctl.admin.copying.progress import read_progress
+from logctl.admin.copying.selection import CopySelection
+from logctl.admin.copying.source import plain_filters, record_test, source_session
+from logctl.admin.journal.cluster_plans import plans_in
+from logctl.admin.journal.history import FAILED, JournalledPlan
+from logctl.admin.journal.journal import Journal
+from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.restoring.interim import limit_of
+from logctl.admin.topics.changes import CreateTopic
+from logctl.client.consuming.consumer import ConsumeOptions, partition_counts
+from logctl.client.names import check_name, or_near
+from logctl.client.positions import parse_position, parse_spans, ranges
+from logctl.client.producing.partitioner import KEY_HASHES, partitioner_named
+from logctl.common.errors import Declined, NotFound, OperationFailed, StalePlan, UsageError
+
+_ON_REQUEST: Final = "--allow-repeats turns transactions off"
+_ORIGIN_HEADERS_BYTES: Final = 1024
+
+
+class CopyRecords(NamedTuple):
+    """The arguments of `record copy`. Without a `target`, dead letters go to their origins."""
+
+    source: str
+    target: str | None
+    source_cluster: str | None
+    partitions: tuple[str, ...]
+    start: str | None
+    stop: str | None
+    offsets: str | None
+    at_most: int | None
+    filters: CopyFilters
+    group: str | None
+    origin_headers: bool
+    partitioner: str | None
+    keeps_timestamps: bool
+    create: bool
+    rate: float | None
+    allow_repeats: bool
+
+    def check(self) -> None:
+        for name in filter(None, (self.source, self.target)):
+            check_name(name)
+        if self.target is None and (self.create or self.origin_headers):
+            raise UsageError("--to-origin cannot be combined with --create or --origin-headers")
+        if self.rate is not None and not 0 < self.rate < math.inf:
+            raise UsageError(f"--rate {self.rate:g}: the records per second must be a number above 0")
+        if self.at_most is not None and self.at_most < 1:
+            raise UsageError(f"-n {self.at_most}: the number of records must be 1 or more")
+        plain_filters(self.filters)._replace(search=bool if self.filters["search"] else None).keep()
+        self._range()
+
+    def _range(self) -> ConsumeOptions:
+        if self.offsets:
+            if self.partitions or self.start or self.stop or self.group:
+                raise UsageError("--offsets cannot be combined with --partition, --from, --to or --group")
+            spans = parse_spans(self.offsets)
+            return ConsumeOptions(partitions=tuple(spans), committed=True, spans=spans)
+        if wrong := [word for word in self.partitions if not (word.isdecimal() and len(word) < 10)]:
+            raise UsageError(f"--partition {wrong[0]}: not a partition number")
+        start, stop = parse_position(self.start or "beginning"), parse_position(self.stop or "end")
+        return ConsumeOptions(start, stop, tuple(sorted({*map(int, self.partitions)})) or None, committed=True)
+
+    # -- a repeated command ------------------------------------------------------------------------------------------
+
+    def _digest(self) -> str:
+        """Return a digest of the arguments that decide which records go where."""
+        decisive = self._replace(create=False, rate=None, allow_repeats=False, keeps_timestamps=True)
+        return sha256(json.dumps(decisive).encode()).hexdigest()[:16]
+
+    def _unfinished(self, session: Session) -> tuple[JournalledPlan, RecordCopy] | None:
+        """Return this machine's last copy of the same records, if that copy has stopped halfway."""
+        digest = self._digest()
+        for record in reversed(plans_in(Journal(), session.cluster.refresh(session.deadline).cluster_id)):
+            for number, step in enumerate(record.document["steps"]):
+                if step["action"] == COPY_ACTION and step["arguments"].get("request") == digest:
+                    [copy] = copies_in(record.plan())
+                    is_over = number in record.done or (record.state == FAILED and not read_progress(copy))
+                    return None if is_over or record.undone_by else (record, copy)
+        return None
+
+    def _adjusted(self, copy: RecordCopy) -> RecordCopy:
+        reason = copy["repeats_because"] or (_ON_REQUEST if self.allow_repeats else "")
+        return {**copy, "rate": self.rate, "keeps_timestamps": self.keeps_timestamps, "repeats_because": reason}
+
+    def interrupted(self, session: Session) -> JournalledPlan | None:
+        unfinished = self._unfinished(session)
+        return unfinished[0] if unfinished and self._adjusted(unfinished[1]) == unfinished[1] else None
+
+    def resolve(self, session: Session) -> Operation:
+        """Plan the copy. With other options such as --rate, an unfinished copy continues in a new plan."""
+        with source_session(session, self.source_cluster) as source:
+            if (unfinished := self._unfinished(session)) and read_progress(unfinished[1]):
+                record, copy = unfinished
+                record.refuse_unsettled("resumed")
+                with suppress(StalePlan):
+                    checks.check_topics(session, source, copy)
+                    lines = [f"continues the copy of plan {record.plan_id}"]
+                    return ReadyPlan(_copy_plan(self._adjusted(copy), None, lines))
+            return ReadyPlan(self._new_plan(session, source))
+
+    # -- a new copy --------------------------------------------------------------------------------------------------
+
+    def _new_plan(self, session: Session, source: Session) -> Plan:
+        partition_counts(source.cluster, [self.source], source.deadline)
+        if source.expected_cluster_id not in (None, source.cluster.cluster_id) and self.source_cluster:
+            raise Declined(
+                f"context {source.context} expects cluster {source.expected_cluster_id}, "
+                f"but is connected to cluster {source.cluster.cluster_id}"
+            )
+        topic = checks.existing_topics(source, [self.source])[self.source]
+        checks.require_right(source, "read", [self.source])
+        if self.group:
+            checks.check_group(source, self.group)
+        is_same_cluster = source.cluster.cluster_id == session.cluster.cluster_id
+        warnings = list(self._warnings(source, is_same_cluster))
+        creation = self._creation(session, source, topic) if self.target else Plan("")
+        selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
+        keep = record_test(source, self.source, self.filters)
+        if self.target is None or self.at_most:
+            selection.scan(keep, self.at_most, finds_origins=self.target is None)
+        if selection.origins:
+            selection.leave_out(
+                checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
+            )
+        if selection.unrouted and not selection.origins:
+            hint = "name a target instead; Connect needs errors.deadletterqueue.context.headers.enable=true"
+            raise OperationFailed("; ".join(selection.unrouted_sentences()), hint)
+        warnings += [*selection.warnings, *selection.unrouted_sentences()]
+        names = [self.target] if self.target else sorted(selection.origins)
+        if not selection.spans or (selection.count == 0 and not self.group):
+            which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
+            notes = (f"topic {self.source} has no committed record {which}",)
+            return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
+        copy = self._arguments(session, source, topic, selection.spans, names)
+        lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
+        plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
+        about = tuple(change.resource for change in (*plan.changes, *creation.changes))
+        plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
+        return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
+
+    def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[str]:
+        """Yield the warnings about the request. Raises UsageError for a topic that would be copied onto itself."""
+        yield from plain_filters(self.filters).warnings()
+        if record_settings(source.target, source.connection_settings).masks:
+            yield "the masking rules apply only to the filters: the copies have the unmasked data"
+        if is_same_cluster and self.source == self.target:
+            if self.group or not (
+                self.offsets or self.start or self.stop or self.at_most or any(self.filters.values())
+            ):
+                hint = "to append some records again, select them by a range or a filter, without --group"
+                raise UsageError(f"topic {self.source} is both the source and the target", hint)
+            yield f"topic {self.source} is both the source and the target, and will have the selected records twice"
+
+    def _creation(self, session: Session, source: Session, topic: Topic) -> Plan:
+        """Return the plan that creates the target, which is empty if the target exists."""
+        assert self.target
+        checks.require_right(session, "write", [self.target])
+        if checks.existing_topics(session, [self.target]):
+            return Plan("")
+        if not self.create:
+            names = [entry.name for entry in session.cluster.refresh(session.deadline, None).topics]
+            message = or_near(f"topic {self.target} does not exist", [self.target], {*names} - {self.source})
+            raise NotFound(
+                message, "add --create, or create the topic with the source's settings by `logctl topic clone`"
+            )
+        configs = {}
+        settings = checks.known_settings(source, [self.source]).get(self.source)
+        if settings and (self.origin_headers or "max.message.bytes" in settings.overrides):
+            limit = limit_of(settings.values, "max.message.bytes") + _ORIGIN_HEADERS_BYTES * self.origin_headers
+            configs["max.message.bytes"] = str(min(limit, 2**31 - 1))
+        factor = min(topic.replication_factor, len(session.cluster.brokers))
+        create = CreateTopic(
+            self.target, len(topic.partitions), None if self.source_cluster else factor or None, configs
+        )
+        return create.plan(Snapshot())
+
+    def _arguments(
+        self, session: Session, source: Session, topic: Topic, spans: list[list[int]], names: Sequence[str]
+    ) -> RecordCopy:
+        partitioner = partitioner_named(self.partitioner or partitioner_of(session.target, session.connection_settings))
+        if partitioner not in KEY_HASHES:
+            raise UsageError(
+                f"the partitioner {partitioner} would not keep the order of a key", "choose a hash with --partitioner"
+            )
+        existing = checks.existing_topics(session, names)
+        places = [(name, partition.number) for name, target in existing.items() for partition in target.partitions]
+        filled = {
+            name
+            for (name, _), held in ranges(session.cluster, places, False, session.deadline).items()
+            if held.first < held.end
+        }
+        counts = {name: len(existing.get(name, topic).partitions) for name in names}
+        copy = RecordCopy(
+            id=secrets.token_hex(6),
+            request=self._digest(),
+            source=self.source,
+            source_id=topic.id_text,
+            source_cluster=self.source_cluster,
+            source_cluster_id=source.cluster.cluster_id,
+            spans=spans,
+            filters=self.filters,
+            targets={name: CopyTarget(partitions=counts[name], is_empty=name not in filled) for name in names},
+            target_ids={name: target.id_text for name, target in existing.items()},
+            to_origin=self.target is None,
+            origin_headers=self.origin_headers,
+            partitioner=partitioner,
+            keeps_partitions=not self.partitioner and (not self.target or counts[self.target] == len(topic.partitions)),
+            keeps_timestamps=self.keeps_timestamps,
+            rate=self.rate,
+            group=self.group,
+            repeats_because="",
+        )
+        copy["repeats_because"] = _ON_REQUEST if self.allow_repeats else checks.transaction_obstacle(session, copy)
+        return copy
+
+
+def _copy_plan(copy: RecordCopy, count: int | None, lines: Sequence[str]) -> Plan:
+    """Return the plan of the copy's step. `count`: the records, if they were counted."""
+    source = f"topic {copy['source']}" + (f" in cluster {copy['source_cluster']}" if copy["source_cluster"] else "")
+    route = f"of {source} to {targets_text(copy)}"
+    offsets = sum(end - first for _, first, end in copy["spans"])
+    amount = f"up to {counted(offsets, 'record')}" if count is None else counted(count, "record")
+    pace = f", {copy['rate']:,g} per second" if copy["rate"] else ""
+    resource, reason = copy_resource(copy), copy["repeats_because"]
+    return Plan(
+        f"copy records {route}",
+        (Change(resource, None, {BY_STEP: True}),),
+        (Step(copy_records.name, f"copy {amount} {route}{pace}", copy, about=(resource,)),),
+        warnings=(f"after an interruption no record is lost, but some may repeat: {reason}",) if reason else (),
+        wants=SnapshotRequest(tuple(copy["targets"])),
+        summary=(*lines, *_summary(copy)),
+    )
+
+
+def _summary(copy: RecordCopy) -> Iterator[str]:
+    spans = join_names((f"{number}:{first}-{end}" for number, first, end in copy["spans"]), 8)
+    yield f"offsets: {spans}; only committed records{' that match the filters' * any(copy['filters'].values())}"
+    by_key = f"by the {copy['partitioner']} hash of the key"
+    if not copy["keeps_partitions"]:
+        yield f"partitions: {by_key}; the records without a key of one partition stay together"
+    elif copy["to_origin"]:
+        yield f"partitions: as the headers say, or else {by_key}"
+    else:
+        yield "partitions: each record keeps its partition number"
+    yield f"timestamps: {'those of the source' if copy['keeps_timestamps'] else 'the time of the copy'}"
+    if copy["origin_headers"]:
+        yield f"headers: logctl.origin.* are added, for `logctl record copy {copy_resource(copy).name} --to-origin`"
+    if not copy["repeats_because"]:
+        yield "delivery: each record once, by transactions; read_uncommitted consumers also see aborted copies"
+    if copy["group"]:
+        yield f"progress: group {copy['group']} moves to the end of these offsets, also past records that are left out"

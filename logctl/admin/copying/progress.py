@@ -1,0 +1,56 @@
+"""The progress of a copy, in a file beside the journal. The file is written after each commit, so it is never ahead.
+
+The file outlasts the copy: the temporary group is deleted before the journal has the copy's end.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from urllib.parse import quote
+
+from logctl.admin.copying.arguments import RecordCopy
+from logctl.common.atomic_write import atomic_write
+from logctl.common.errors import OperationFailed
+from logctl.common.system.folders import state_home
+from logctl.common.system.private_folders import make_private_folder
+
+
+@dataclass
+class CopyProgress:
+    """`positions`: the next offset by partition. `expired`: the offsets that were deleted before they were read.
+    `unrouted`: the dead letters without a usable origin."""
+
+    positions: dict[str, int] = field(default_factory=dict)
+    target_ids: dict[str, str] = field(default_factory=dict)
+    expired: int = 0
+    unrouted: int = 0
+
+
+def read_progress(copy: RecordCopy) -> CopyProgress | None:
+    """Return the progress, or None if the copy has not begun on this machine. Raises OperationFailed."""
+    try:
+        return CopyProgress(**json.loads(_path(copy).read_bytes()))
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except (OSError, ValueError, TypeError) as error:
+        hint = "delete the file to go on; records may then be copied again"
+        raise OperationFailed(f"the copy's progress in {_path(copy)} cannot be read: {error}", hint) from None
+
+
+def save_progress(copy: RecordCopy, progress: CopyProgress) -> None:
+    """Write the file. Raises OperationFailed."""
+    path = _path(copy)
+    try:
+        for folder in (path.parent.parent, path.parent):
+            if not folder.is_dir():
+                make_private_folder(folder)
+        atomic_write(path, json.dumps(asdict(progress)), 0o600, durable=True)
+    except OSError as error:
+        hint = "make the folder writable, or set XDG_STATE_HOME"
+        raise OperationFailed(f"the copy's progress cannot be written to {path}: {error.strerror}", hint) from None
+
+
+def _path(copy: RecordCopy) -> Path:
+    return state_home() / "copies" / f"{quote(copy['id'], safe='')}.json"

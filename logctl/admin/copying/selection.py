@@ -1,0 +1,100 @@
+"""Finds the offsets that a copy reads. The plan stores them, so later records are never part of the copy."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.copying.origins import origin_of
+from logctl.admin.copying.source import batch_records, committed_reader
+from logctl.admin.listings.wording import counted, join_names, with_noun
+from logctl.admin.records.filters import Keep
+from logctl.client.admin.offsets import fetch_offsets
+from logctl.client.consuming.batch_reader import BatchReader
+from logctl.client.consuming.consumer import ConsumeOptions
+from logctl.client.consuming.span_reader import deleted_text
+from logctl.client.positions import PositionKind, TopicPartition, ranges
+from logctl.common.errors import Declined, LogctlError, OperationFailed
+
+_MOST_ORIGINS: Final = 1000
+
+
+class CopySelection:
+    """`spans`: partition, first offset and end. After `scan`, `count` has the selected records, `origins` the dead
+    letters by topic, and `unrouted` the other dead letters by reason."""
+
+    def __init__(self, source: Session, topic: str, options: ConsumeOptions, group: str | None) -> None:
+        self._source, self._topic = source, topic
+        self.count: int | None = None
+        self.origins, self.unrouted = Counter[str](), Counter[str]()
+        self._examples: dict[str, str] = {}
+        committed = self._offsets_of(group) if group else {}
+        reader = BatchReader(source.cluster, [topic], options)
+        reader.open(source.deadline)
+        found = reader.starts()
+        stable, held = (ranges(source.cluster, found, is_stable, source.deadline) for is_stable in (True, False))
+        asked = {(topic, number): first for number, (first, _) in (options.spans or {}).items()}
+        if options.start.kind is PositionKind.OFFSET:
+            asked = dict.fromkeys(found, options.start.value)
+        self.spans: list[list[int]] = []
+        deleted, blocked = [], []
+        for place, (start, stop) in sorted(found.items()):
+            first = max(committed.get(place, start), held[place].first)
+            if first < (stop or 0) or (group and place not in committed):
+                self.spans.append([place[1], first, max(first, stop or 0)])
+            if (wanted := committed.get(place, asked.get(place, first))) < held[place].first:
+                deleted.append(deleted_text(place, wanted, held[place].first))
+            if stop == stable[place].end < held[place].end:
+                blocked.append(f"{place[1]} at offset {stop}")
+        self.warnings = [join_names(deleted)] if deleted else []
+        if blocked:
+            where = with_noun("partition", blocked)
+            self.warnings.append(f"an open transaction ends the copy of {where}; later records are not copied")
+        if options.spans and not self.spans:
+            message = "; ".join([f"topic {topic} has no committed record at these offsets", *self.warnings])
+            raise OperationFailed(message, f"list the offsets with `logctl record offsets {topic}`")
+
+    def _offsets_of(self, group: str) -> dict[TopicPartition, int]:
+        failures: dict[str, LogctlError] = {}
+        offsets = fetch_offsets(self._source.cluster, [group], failures, self._source.deadline)
+        for failure in failures.values():
+            raise failure
+        return {place: entry.offset for place, entry in offsets.get(group, {}).items()}
+
+    def scan(self, keep: Keep | None, at_most: int | None, *, finds_origins: bool) -> None:
+        """Count the selected records, and end the spans behind the first `at_most` of them."""
+        self.count, read = 0, 0
+        reached = {number: first for number, first, _ in self.spans}
+        with self._source.front_end.progress() as show:
+            for number, records in batch_records(committed_reader(self._source, self._topic, self.spans)):
+                read += len(records)
+                show(f"read {counted(read, 'record')} of topic {self._topic} for the preview")
+                kept = list(filter(keep, records))[: None if at_most is None else at_most - self.count]
+                self.count += len(kept)
+                for record in kept if finds_origins else ():
+                    origin = origin_of(record)
+                    counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
+                    counts[name] += 1
+                    self._examples.setdefault(name, f"partition {number}, offset {record.offset}")
+                if len(self.origins) > _MOST_ORIGINS:
+                    message = f"the headers in topic {self._topic} name more than {_MOST_ORIGINS:,} origins"
+                    raise Declined(message, "select fewer dead letters, for example with --header")
+                if kept:
+                    reached[number] = kept[-1].offset + 1
+                if self.count == at_most:
+                    self.spans = [[partition, first, reached[partition]] for partition, first, _ in self.spans]
+                    break
+        self._source.deadline.renew()
+
+    def leave_out(self, obstacles: dict[str, str]) -> None:
+        """Count the dead letters of these origins as unrouted. `obstacles`: the reason by origin."""
+        for reason in sorted({*obstacles.values()}):
+            names = sorted(name for name in obstacles if obstacles[name] == reason)
+            text = f"{reason} ({join_names(names)})"
+            self.unrouted[text], self._examples[text] = sum(map(self.origins.pop, names)), self._examples[names[0]]
+
+    def unrouted_sentences(self) -> Iterator[str]:
+        for reason, count in self.unrouted.items():
+            yield f"{counted(count, 'record')} cannot go back, such as {self._examples[reason]}: {reason}"

@@ -1,0 +1,105 @@
+"""The source of a copy: its cluster, its committed records, the filters, and the target of each record."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Final
+
+from logctl.admin.contexts.record_settings import listed_words, record_settings
+from logctl.admin.contexts.session import Session, open_session
+from logctl.admin.contexts.target import mirror_side
+from logctl.admin.copying.arguments import CopyFilters, RecordCopy
+from logctl.admin.copying.origins import origin_of
+from logctl.admin.records.filters import Filters, Keep
+from logctl.client.consuming.consumer import partition_counts
+from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
+from logctl.client.positions import TopicPartition
+from logctl.client.producing.partitioner import key_hashes
+from logctl.client.routing import Cluster
+from logctl.common.errors import Cancelled
+from logctl.wire.records import Record
+
+_FETCHED_BYTES: Final = 8 << 20
+"""From all brokers together."""
+_PARTITION_BYTES: Final = 2 << 20
+
+
+@contextmanager
+def source_session(session: Session, cluster: str | None) -> Iterator[Session]:
+    """Open the source's session. Within one cluster it shares the connections, but has its own metadata."""
+    if cluster is None:
+        own = Cluster(session.cluster.client)
+        own.warn_operator, own.is_read_only = session.cluster.warn_operator, session.cluster.is_read_only
+        yield session._replace(cluster=own)
+        return
+    target = mirror_side(cluster).overriding(session.target.override_rules)
+    with open_session(target, session.timeout_s, session.front_end) as other:
+        yield other.until(session.deadline)
+
+
+def committed_reader(
+    session: Session, topic: str, spans: Iterable[Sequence[int]], partition_bytes: int = _PARTITION_BYTES
+) -> SpanReader:
+    """Return a reader of these ranges (partition, first offset, end) that stops when the session is cancelled."""
+    cluster = session.cluster
+    partition_counts(cluster, [topic], session.deadline)
+    max_bytes = _FETCHED_BYTES // max(1, len(cluster.brokers))
+    options = fetch_options(committed=True)._replace(max_bytes=max_bytes, partition_bytes=partition_bytes)
+    reader = SpanReader(cluster, options, session.timeout_s)
+    reader.add({(topic, number): (first, end) for number, first, end in spans if first < end})
+    reader.on_turn = lambda: refuse_cancelled(session)
+    return reader
+
+
+def refuse_cancelled(session: Session) -> None:
+    if session.deadline.cancelled:
+        raise Cancelled("the copy was cancelled")
+
+
+def batch_records(reader: SpanReader) -> Iterator[tuple[int, list[Record]]]:
+    """Yield the partition and the records of each batch."""
+    for event in reader.events():
+        if isinstance(event, Portion):
+            yield from ((event.partition[1], records) for records, _ in reader.records(event))
+
+
+def plain_filters(given: CopyFilters) -> Filters:
+    """Return the filters without the search, which needs a session."""
+    headers = tuple(given["headers"])
+    return Filters(given["key"], given["key_regex"], given["grep"], headers, given["tombstones"], given["invert"])
+
+
+def record_test(source: Session, topic: str, given: CopyFilters) -> Keep | None:
+    """Return the filters as one test, which sees a record as `record consume` does: masked, with numbers as text."""
+    if not any(given.values()):
+        return None
+    from logctl.admin.records.record_view import record_view
+    from logctl.admin.records.search import parse_search
+    from logctl.admin.records.topic_formats import FORMAT_PROPERTY, TopicFormat, formats_of
+
+    view = record_view(*record_settings(source.target, source.connection_settings)).connect(source)
+    search = parse_search(given["search"], view.decoder) if given["search"] else None
+    keep = plain_filters(given)._replace(search=search).keep()
+    rules = listed_words(source.target, source.connection_settings, FORMAT_PROPERTY)
+    if keep is None or not (rules or view.masked):
+        return keep
+    decoded, masked = TopicFormat(formats_of(topic, rules), None).decoded, view.masked
+    return lambda record: keep(masked(decoded(record)) if masked else decoded(record))
+
+
+def destinations(copy: RecordCopy, partition: int, records: Sequence[Record]) -> list[TopicPartition | None]:
+    """Return where each record of a source partition goes; None for a dead letter whose origin is not in the plan."""
+    counts = {name: target["partitions"] for name, target in copy["targets"].items()}
+    wanted: list[TopicPartition | None] = [(next(iter(counts), ""), partition)] * len(records)
+    if copy["to_origin"]:
+        origins = map(origin_of, records)
+        wanted = [None if isinstance(origin, str) or origin.topic not in counts else origin for origin in origins]
+    keeps = copy["keeps_partitions"]
+    by_key = {
+        row: place[0] for row, place in enumerate(wanted) if place and not (keeps and 0 <= place[1] < counts[place[0]])
+    }
+    hashes = key_hashes([records[row].key for row in by_key], copy["partitioner"])
+    for (row, topic), hashed in zip(by_key.items(), hashes, strict=True):
+        wanted[row] = topic, (partition if hashed is None else hashed) % counts[topic]
+    return wanted
