@@ -67,13 +67,17 @@ class DeclarationStore(Generic[DeclarationT]):
         """Return the declarations that hold, by name. Raises as `stored`."""
         return {declaration.name: declaration for declaration, _ in self.stored(cluster)}
 
+    def readable(self, cluster: Cluster) -> dict[str, DeclarationT]:
+        """Return what `read` returns, but in an outage only the local declarations, without a warning."""
+        return self._local(cluster) if self.outage(cluster) else self.read(cluster)
+
     def stored(self, cluster: Cluster) -> list[StoredDeclaration[DeclarationT]]:
         """Return the shared and the local declarations in force, sorted by name. In an outage, the shared declarations
         are those that the connection has read before. Raises OperationFailed if the file cannot be read."""
         table, error = _shared_table(cluster)
         if error:
             cluster.warn_operator(f"the cluster's shared {self._outage_name} cannot be read: {error.message}")
-        entries = [*(self._shared(table) if table else ()), *map(StoredDeclaration, self.local(cluster).values())]
+        entries = [*(self._shared(table) if table else ()), *map(StoredDeclaration, self._local(cluster).values())]
         in_force = (entry for entry in entries if self._is_in_force(entry.declaration))
         return sorted(in_force, key=lambda entry: entry.declaration.name)
 
@@ -85,7 +89,7 @@ class DeclarationStore(Generic[DeclarationT]):
         table, error = _shared_table(cluster, limit)
         if error:
             raise error
-        local = self.local(cluster)
+        local = self._local(cluster)
 
         def find(name: str) -> list[StoredDeclaration[DeclarationT]]:
             entries = [*self._shared(table, [self._key(name)])] if table else []
@@ -152,8 +156,7 @@ class DeclarationStore(Generic[DeclarationT]):
     def _expired(self, table: DocumentTable) -> list[str]:
         return [self._key(entry.name) for entry, _ in self._shared(table) if not self._is_in_force(entry)]
 
-    def local(self, cluster: Cluster) -> dict[str, DeclarationT]:
-        """Return the declarations on this machine, by name."""
+    def _local(self, cluster: Cluster) -> dict[str, DeclarationT]:
         try:
             return self._by_cluster().get(cluster.cluster_id or "", {})
         except NoHome:
@@ -161,7 +164,7 @@ class DeclarationStore(Generic[DeclarationT]):
 
     def _remove_local(self, cluster: Cluster, names: Collection[str]) -> bool:
         """Remove local declarations, and return whether there were any."""
-        if present := self.local(cluster).keys() & names:
+        if present := self._local(cluster).keys() & names:
             self._change_file(cluster.cluster_id, remove=present)
         return bool(present)
 

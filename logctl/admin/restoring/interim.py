@@ -25,8 +25,9 @@ RECORD_SETTINGS: Final = (*KEPT_SETTINGS, *TIMESTAMP_LIMITS, "max.message.bytes"
 UNLIMITED: Final = (1 << 63) - 1
 INTERIM_TIMESTAMP_LIMIT: Final = str(UNLIMITED - 1)
 """Admits every timestamp, but differs from the largest value, which operators and other commands set."""
-UNFINISHED_SIGN: Final = {_BEFORE: INTERIM_TIMESTAMP_LIMIT}
-"""Marks an unfinished restore on logctl brokers. Releases up to 0.6.0 set such a limit on all brokers."""
+UNFINISHED_SIGN: Final = {**KEPT_SETTINGS, _BEFORE: INTERIM_TIMESTAMP_LIMIT}
+"""Marks an unfinished restore on logctl brokers. Releases up to 0.6.0 set these values on all brokers, and
+recognise an unfinished restore only by all of them."""
 
 USUAL_BATCH_BYTES: Final = 1_048_588
 REQUEST_BYTES: Final = 100 << 20

@@ -46,7 +46,7 @@ def record_seal(cluster: Cluster, topic: Topic, purpose: Purpose, own: Mapping[s
 def forget_seal(cluster: Cluster, name: str) -> None:
     """Remove a topic's entry. A failure is ignored, because the entry of an open topic has no effect."""
     with suppress(LogctlError):
-        if name in (_SEALS.local(cluster) if _SEALS.outage(cluster) else _SEALS.read(cluster)):
+        if name in _SEALS.readable(cluster):
             _SEALS.remove(cluster, [name])
 
 

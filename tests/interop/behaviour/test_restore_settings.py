@@ -14,10 +14,13 @@ from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, only
 from support.waiting import wait_until
 
 from logctl.admin.restoring.guard import RestoreGuard
-from logctl.admin.restoring.interim import KEPT_SETTINGS, UNFINISHED_SIGN
+from logctl.admin.restoring.interim import UNFINISHED_SIGN
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed
 from logctl.services.backup.admin import restore_settings
+from logctl.services.backup.admin.restore_ledger import RestoreLedger
+from logctl.services.backup.admin.retries import parallel_requests
+from logctl.services.backup.model.store import BackupStore
 from logctl.tier.folder_store import FolderStore
 from logctl.tier.store import StoreFault
 
@@ -103,6 +106,12 @@ def site(cluster, fresh, tmp_path, monkeypatch):
     site("topic delete @ --if-exists -y")
 
 
+@pytest.fixture
+def without_markers(monkeypatch):
+    """Make restores treat logctl's brokers as other brokers."""
+    monkeypatch.setattr("logctl.client.admin.builds._all_brokers", lambda *_: False)
+
+
 @ONE_NODE
 def test_records_come_back_that_the_final_settings_would_refuse(site):
     limit = "message.timestamp.after.max.ms"
@@ -114,6 +123,7 @@ def test_records_come_back_that_the_final_settings_would_refuse(site):
 
 @only(OURS)
 @pytest.mark.parametrize(("days", "age_days", "final_days"), [(30, 29.5, 30), (25, 26, 27), (30, 31, None)])
+@pytest.mark.usefixtures("without_markers")
 def test_the_plan_keeps_within_a_cap_on_retention(site, monkeypatch, days, age_days, final_days):
     def capped(session, topic, dry):
         is_allowed = 0 <= int(topic["configs"]["retention.ms"]) <= 30 * DAY_MS
@@ -129,14 +139,15 @@ def test_the_plan_keeps_within_a_cap_on_retention(site, monkeypatch, days, age_d
             line += f" {option}"
         [step] = site(line).json["steps"]
     assert int(step["arguments"]["topic"]["configs"]["retention.ms"]) // DAY_MS == (final_days or days)
-    assert step["arguments"]["interim_configs"] == UNFINISHED_SIGN
+    assert step["arguments"]["interim_configs"] == {}
 
 
 @ONE_NODE
-def test_a_changed_setting_fails_the_restore_and_is_named(site):
+def test_a_changed_setting_fails_the_restore_and_is_named(site, cluster):
+    before = -1 if cluster.name == OURS else 7 * DAY_MS
     site.lose("retention.ms=7d")
     with between_partitions(lambda: site.alter("retention.ms", "500000000")):
-        assert "retention.ms from 604800000 to 500000000" in site(site.restore, 1).err
+        assert f"retention.ms from {before} to 500000000" in site(site.restore, 1).err
     site(site.restore)
     assert site.state() == site.saved
 
@@ -163,14 +174,18 @@ def test_lost_records_fail_the_restore_although_the_settings_look_right(site):
 
 
 @only(APACHE)
-def test_the_store_shows_other_machines_an_unfinished_restore(site):
+def test_the_store_shows_other_machines_an_unfinished_restore(site, tmp_path):
     site.lose("cleanup.policy=compact", "max.message.bytes=800", age_ms=400 * DAY_MS)
     site.crash()
     assert site.settings() == site.saved[0]
     assert "unfinished restore" in site(site.save, machine="job").err
+    with patch.object(RestoreLedger, "unfinished_among", return_value=[]):  # a job of release 0.6.0
+        site(site.save, machine="job")
     site(site.restore, machine="second")
     assert site.state() == site.saved
     assert "unfinished restore" not in site(site.save).err
+    points = BackupStore(FolderStore(tmp_path / "store"), parallel_requests).points().points
+    assert [point["unfinished"] for point in points] == [[], [site.topic], [site.topic], []]
 
 
 @only(APACHE)
@@ -206,13 +221,14 @@ def test_health_shows_how_to_give_up(site):
 def test_a_restore_with_the_interim_settings_of_0_6_0_is_finished(site):
     site.lose("cleanup.policy=compact")
     with patch("logctl.services.backup.admin.restore_topic.SettingsChoice.interim") as interim:
-        interim.return_value = KEPT_SETTINGS | UNFINISHED_SIGN
+        interim.return_value = UNFINISHED_SIGN
         site.crash()
     site(site.restore.removesuffix(" -y"), machine="second")
     assert site.state() == site.saved
 
 
 @only(OURS)
+@pytest.mark.usefixtures("without_markers")
 def test_a_restore_is_continued_after_a_compaction(site):
     site.lose("cleanup.policy=compact", "max.message.bytes=800", keys="aabcb")
     site.crash()

@@ -13,10 +13,11 @@ from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.target import restored_resource
-from logctl.admin.restoring.unfinished import RestoreLedger, unfinished_restores
+from logctl.admin.restoring.unfinished import unfinished_restores
 from logctl.common.errors import NotFound, UsageError
 from logctl.common.patterns import matches
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.admin.restore_target import existing_topic
 
 

@@ -35,7 +35,6 @@ from logctl.admin.restoring.target import (
     awaited_topic,
     restored_resource,
 )
-from logctl.admin.restoring.unfinished import RestoreLedger
 from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.topics.delete_records import TrimArguments, trim
 from logctl.client.admin.configs import Entity
@@ -61,6 +60,7 @@ from logctl.services.backup.admin.restore_groups import (
     unmoved_groups,
     with_readers,
 )
+from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_settings import SettingsChoice, changes_to
 from logctl.services.backup.admin.restore_target import (

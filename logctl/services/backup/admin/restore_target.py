@@ -17,13 +17,13 @@ from logctl.admin.restoring.guard import Protection
 from logctl.admin.restoring.interim import has_interim_settings, is_compacting
 from logctl.admin.restoring.read_back import effective_settings
 from logctl.admin.restoring.target import OtherRecords, TargetRecords
-from logctl.admin.restoring.unfinished import RestoreLedger
 from logctl.client.positions import Range, ranges
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, LogctlError
 from logctl.common.system.folders import state_home
 from logctl.common.system.private_folders import make_private_folder
 from logctl.services.backup.admin.copying import keep_going
+from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.model.selection import TopicSource
 

@@ -15,11 +15,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.guard import Protection, choose_protection
-from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN
-from logctl.admin.restoring.target import (
-    restored_resource,
-)
-from logctl.admin.restoring.unfinished import RestoreLedger
+from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN, has_interim_settings
+from logctl.admin.restoring.target import restored_resource
 from logctl.admin.topics.changes import CreateTopicArguments
 from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
@@ -36,6 +33,7 @@ from logctl.services.backup.admin.restore_advice import (
     replacement_sentence,
 )
 from logctl.services.backup.admin.restore_groups import RestoreConsumers, existing_groups, topic_readers
+from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments, final_changes
 from logctl.services.backup.admin.restore_settings import SettingsChoice, settings_text
@@ -174,7 +172,7 @@ class TopicPlanner:
         elif arguments["continues"]:
             sentence += "; the topic has only the first of these records, as after a stopped restore, and gets the rest"
             risk = Risk.DISRUPTIVE
-        if interim := dict(arguments["interim_configs"].items() - UNFINISHED_SIGN.items()):
+        if (interim := arguments["interim_configs"]) and not has_interim_settings(interim):
             sentence += f"; until the last record is written: {settings_text(interim)}"
         before = {"partitions": len(existing.partitions)} if existing else None
         changes = [Change(restored_resource(name), None, {BY_STEP: True})]

@@ -17,7 +17,6 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.restoring.denials import temporary_rules
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.restoring.unfinished import RestoreLedger
 from logctl.admin.topics.seals import closing_of
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
@@ -35,6 +34,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches, matching
 from logctl.services.backup.admin.mirror_copies import MirrorCopies
+from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.registry.plugin import REGISTRY

@@ -24,6 +24,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeVar
 from logctl.common.errors import OperationFailed, Unsupported
 from logctl.services.backup.model.extent_lists import ExtentList, ListedRange, Place, StoredIndex, split_index
 from logctl.services.backup.model.points import Extent, Point, PointIndex
+from logctl.services.backup.model.restore_events import mark_unfinished
 from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore, StoredObject
 from logctl.wire.checksum import crc32c
 
@@ -122,6 +123,7 @@ class BackupStore:
             self.in_parallel(read, [point_id for point_id in self.point_ids() if point_id >= first_id], _POINT_THREADS)
         )
         stored.points.sort(key=lambda point: point["id"])
+        mark_unfinished(self.objects, stored.points)
         return stored
 
     def lost_point_warnings(self) -> list[str]:

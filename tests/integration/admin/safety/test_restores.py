@@ -88,7 +88,7 @@ def test_an_interrupted_restore_keeps_its_topic_closed_and_is_continued(logctl, 
     with pytest.raises(Crash):
         logctl(restore, crash_after=records_sent)
     interim = logctl.settings()
-    assert (OWN.items() <= interim.items(), len(interim["flush.ms"])) == (True, 19)
+    assert (interim["cleanup.policy"], interim["retention.ms"], len(interim["flush.ms"])) == ("delete", "-1", 19)
     assert "flush.ms" not in logctl("state export --kind topics --topic @").out
     logctl(restore)
     assert (logctl.keys(), logctl.settings(), logctl.offsets()[0]) == ("abcd", OWN, 1)

@@ -1,0 +1,75 @@
+"""Records that a restore is unfinished, where the topic's settings do not show that.
+
+The record is kept in two places, because neither reaches every reader. A declaration reaches this machine, or a team
+with a shared journal. An event in the store reaches the backup jobs and the restores of other machines. The highest
+serial counts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.restoring.unfinished import RESTORE_ENTRIES, RestoreEntry
+from logctl.client.deadline import now_ms
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+from logctl.services.backup.model.restore_events import RESTORES, RestoreEvent, events_folder, read_events, write_event
+from logctl.tier.store import ObjectStore
+
+
+class RestoreLedger:
+    """The entries of a cluster's restores, as declarations and in a backup store."""
+
+    def __init__(self, cluster: Cluster, objects: ObjectStore) -> None:
+        self._cluster, self._objects = cluster, objects
+
+    def unfinished_among(self, topics: Iterable[Topic]) -> list[str]:
+        """Return the names of the topics whose restore has begun and not ended."""
+        return [name for name, event in self._last_events(list(topics)).items() if not event.is_end]
+
+    def has_ended(self, topic: Topic) -> bool:
+        """Return whether the store shows that a restore into this very topic was finished or given up."""
+        return any(topic.topic_id) and any(event.is_end for event in self._last_events([topic]).values())
+
+    def begin(self, topic: Topic, final_changes: Mapping[str, str | None]) -> None:
+        """Record that the topic is incomplete. A failed write only warns."""
+        serial = max([now_ms(), *(event.serial + 1 for event in self._last_events([topic]).values())])
+        try:
+            RESTORE_ENTRIES.add(self._cluster, [RestoreEntry(topic.name, topic.id_text, serial, final_changes)])
+        except LogctlError as error:
+            self._cluster.warn_operator(f"health will not report an interruption of this restore: {error.message}")
+        try:
+            write_event(self._objects, self._folder(topic), topic.name, RestoreEvent(serial, is_end=False))
+        except LogctlError as error:
+            self._cluster.warn_operator(
+                f"pause the backups of topic {topic.name} until its restore ends, because the store cannot record "
+                f"that the topic is incomplete: {error.message}"
+            )
+
+    def end(self, topic: Topic) -> None:
+        """End the topic's entry, if there is any. Raises LogctlError if an entry stays."""
+        last, folder = self._last_events([topic]).get(topic.name), self._folder(topic)
+        try:
+            if last and not last.is_end:
+                write_event(self._objects, folder, topic.name, RestoreEvent(max(last.serial, now_ms()), is_end=True))
+        except LogctlError:
+            if any(not max(events).is_end for events in read_events(self._objects, folder).values()):
+                raise
+        finally:
+            if topic.name in RESTORE_ENTRIES.readable(self._cluster):
+                RESTORE_ENTRIES.remove(self._cluster, [topic.name])
+
+    def _last_events(self, topics: list[Topic]) -> dict[str, RestoreEvent]:
+        stored = read_events(self._objects, self._folder(topics[0]) if len(topics) == 1 else RESTORES)
+        declared, last = RESTORE_ENTRIES.readable(self._cluster), {}
+        for topic in topics:
+            events = stored.get(self._folder(topic), [])
+            if (entry := declared.get(topic.name)) and entry.topic_id == topic.id_text:
+                events.append(RestoreEvent(entry.serial, is_end=False))
+            if events:
+                last[topic.name] = max(events)
+        return last
+
+    def _folder(self, topic: Topic) -> str:
+        return events_folder(self._cluster.cluster_id or "", topic.name, topic.id_text)
