@@ -198,10 +198,14 @@ class RestoreGuard:
                 return topic.configs
         return {}
 
-    def _abort_transaction(self) -> None:
+    def end_transaction(self, deadline: Deadline) -> None:
+        """End the transaction that a failed write has left open. Raises LogctlError."""
         if self._transaction and self._transaction.is_open:
-            with suppress(LogctlError):
-                self._transaction.take_over(Deadline(_CLEAN_UP_S))
+            self._transaction.take_over(deadline)
+
+    def _abort_transaction(self) -> None:
+        with suppress(LogctlError):
+            self.end_transaction(Deadline(_CLEAN_UP_S))
 
     def _note_marker(self) -> None:
         self._is_closed |= marker_of(self._topic().configs or {}) is not None

@@ -226,7 +226,6 @@ class PartitionAppender(BatchSender[EncodedBatch]):
         remedies = {
             **dict.fromkeys(TOO_LARGE, f"a max.message.bytes and segment.bytes of at least {size_bytes}"),
             errors.INVALID_TIMESTAMP: "a higher message.timestamp.before.max.ms or message.timestamp.after.max.ms",
-            errors.INVALID_RECORD: "cleanup.policy=delete if a record has no key",
         }
         hint = ""
         if remedy := remedies.get(refused.code):

@@ -236,3 +236,11 @@ def test_a_restore_is_continued_after_a_compaction(site):
     site(site.restore, machine="second")
     (_, present), (_, saved) = site.state(), site.saved
     assert (present[0], present[1]) == ([saved[0][index] for index in (1, 3, 4)], saved[1])
+
+
+@ONE_NODE
+@pytest.mark.usefixtures("without_markers")
+def test_a_compacted_topic_comes_back_with_a_later_record_without_a_key(site):
+    site.lose("max.message.bytes=800", later="cleanup.policy=compact", keys="ab-cd")
+    site(site.restore)
+    assert site.state() == site.saved

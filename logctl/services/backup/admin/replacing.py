@@ -10,6 +10,7 @@ from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.guard import Protection
+from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.topics.changes import DeleteTopicArguments, delete
 from logctl.client.admin.partitions import delete_records
 from logctl.client.admin.topics import create_partitions
@@ -80,13 +81,15 @@ def make_room(session: Session, topic: Topic, content: RestoreContent) -> None:
         raise_first(create_partitions(cluster, {name: content.partition_count}, deadline))
 
 
-def delete_successor(session: Session, topic: Topic) -> None:
-    """Delete a saved topic that has too many partitions, and wait until the topic is gone."""
+def delete_successor(session: Session, topic: Topic, content: RestoreContent) -> None:
+    """Delete a saved topic that has too many partitions, and wait until the topic is gone. Raises OtherProducer if
+    records have arrived since the save, because the cluster has refused the seal."""
     cluster, deadline = session.cluster, session.deadline
 
     def is_gone() -> bool:
         return all(entry.topic_id != topic.topic_id for entry in cluster.refresh(deadline, [topic.name]).topics)
 
     keep_going(session)
+    refuse_new_records(cluster, {(topic.name, number): end for number, end in content.start_offsets.items()}, deadline)
     raise_first(delete(session, DeleteTopicArguments(name=topic.name, id=topic.id_text), False))
     wait_for(is_gone, f"topic {topic.name} was not deleted", deadline)

@@ -98,8 +98,10 @@ class TopicCopy:
             and list_offsets(self._cluster, {place: LATEST}, True, self._deadline)[place] < held.end
         ):
             raise other_records(place, "another producer has an open transaction")
-        present = TargetRecords(self._cluster, place, held, self._deadline, is_compacted=is_compacting(self._values))
-        batches = self._records_of(number).batches()
+        records = self._records_of(number)
+        is_compacted = self._watch is not None and (records.is_compacted or is_compacting(self._values))
+        present = TargetRecords(self._cluster, place, held, self._deadline, is_compacted=is_compacted)
+        batches = records.batches()
         while not present.is_exhausted:
             if (batch := next(batches, None)) is None:
                 raise other_records(place, f"the records to restore end at offset {present.offset}")

@@ -10,7 +10,7 @@ from typing import Final, NoReturn
 from logctl.admin.restoring.batches import PlainBatch, built_batch, is_plain
 from logctl.common.errors import OperationFailed
 from logctl.services.backup.admin.retries import parallel_requests
-from logctl.services.backup.model.points import Extent
+from logctl.services.backup.model.points import Extent, is_compacted
 from logctl.services.backup.model.selection import SelectedTopic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 from logctl.wire.errors import WireError
@@ -39,6 +39,7 @@ class PartitionRecords:
         self._untranslated = sorted({offset for partition, offset, _ in committed if partition == number}, reverse=True)
         self._translated: dict[int, int] = {}
         self._is_cut = False
+        self.is_compacted = is_compacted(topic.saved)
         self.count = 0
         """The records so far, including those of the batch that was yielded last."""
         self.end_offset = 0

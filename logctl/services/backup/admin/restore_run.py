@@ -27,7 +27,7 @@ from logctl.admin.journal.applied import note_replaced_settings
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.closing import places_of
 from logctl.admin.restoring.guard import RestoreGuard
-from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN, has_interim_settings
+from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN, has_interim_settings, is_compacting
 from logctl.admin.restoring.other_producers import OtherProducer
 from logctl.admin.restoring.read_back import RecordsAltered, SettingsWatch, check_offsets, effective_settings
 from logctl.admin.restoring.target import (
@@ -62,7 +62,7 @@ from logctl.services.backup.admin.restore_groups import (
 )
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
-from logctl.services.backup.admin.restore_settings import SettingsChoice, changes_to
+from logctl.services.backup.admin.restore_settings import SettingsChoice, changes_to, settings_text
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
     TargetCheck,
@@ -169,12 +169,17 @@ class _TopicRestore:
 
     def _interim_configs(self, existing: Topic | None) -> dict[str, str]:
         """Return all settings of the topic while it is written. The preview has not seen a joined point's records."""
-        topic, content = self._arguments["topic"], self._content
-        if content.source != self._arguments["source"]:
-            choice = SettingsChoice(self._session, topic, existing)
-            needed = choice.interim(self._store, content.selected, topic["configs"], trims=True)
-            self._interim = self._interim | needed | (UNFINISHED_SIGN if has_interim_settings(self._interim) else {})
-        return {**topic["configs"], **self._interim}
+        if self._content.source != self._arguments["source"]:
+            self._extend_interim(existing, trims=True)
+        return {**self._arguments["topic"]["configs"], **self._interim}
+
+    def _extend_interim(self, existing: Topic | None, *, trims: bool = False, lacks_keys: bool = False) -> None:
+        topic = self._arguments["topic"]
+        choice = SettingsChoice(self._session, topic, existing)
+        needed = choice.interim(
+            self._store, self._content.selected, topic["configs"], trims=trims, lacks_keys=lacks_keys
+        )
+        self._interim = self._interim | needed | (UNFINISHED_SIGN if has_interim_settings(self._interim) else {})
 
     def _create(self) -> None:
         configs = self._guard.before_creation(self._interim_configs(None))
@@ -257,7 +262,7 @@ class _TopicRestore:
         session.front_end.note(f"saved the old and the new records of topic {self._name} in backup point {point_id}")
         if len(topic.partitions) > count:
             self._consumers.refuse_members()  # the offsets of a deleted topic are not withheld
-            delete_successor(session, topic)
+            delete_successor(session, topic, self._content)
             self._is_unfinished = True
             self._create()
         else:
@@ -268,7 +273,15 @@ class _TopicRestore:
         arguments, saved = self._arguments, self._content.selected.saved
         topic = awaited_topic(self._cluster, self._name, self._deadline, self._content.partition_count)
         copy = TopicCopy(self._session, topic, self._records, total_bytes(extents_of([saved])), self._watch)
-        partitions = yield from copy.events(self._guard)
+        try:
+            partitions = yield from copy.events(self._guard)
+        except LogctlError as error:
+            may_lack_key = error.kafka_name == "INVALID_RECORD" and "cleanup.policy" not in self._interim
+            if not (may_lack_key and self._watch and is_compacting(self._watch.values)):
+                raise
+            self._watch.check()
+            self._suspend_compaction(topic)
+            return (yield from self._write())
         expired = self._read_back(topic, copy, partitions)
         groups = move_groups(
             self._session,
@@ -301,6 +314,17 @@ class _TopicRestore:
             )
         records = counted(sum(partition.records.count for partition in partitions), "record")
         return f"restored {records} and the offsets of {counted(len(groups.names), 'group')} to topic {self._name}"
+
+    def _suspend_compaction(self, topic: Topic) -> None:
+        """Admit records without a key. The preview has read only the first batch of each partition."""
+        self._watch = None
+        self._guard.end_transaction(self._deadline)
+        self._extend_interim(topic, lacks_keys=True)
+        self._close(topic)
+        self._session.front_end.note(
+            f"topic {self._name} has refused a record, as a compacted topic does if the key is missing; "
+            f"until the last record is written: {settings_text(self._interim)}"
+        )
 
     def _records(self, number: int) -> PartitionRecords:
         return PartitionRecords(self._store, self._content.selected, number, self._on_damage)

@@ -54,10 +54,12 @@ def changes_to(configs: Mapping[str, str]) -> dict[str, str | None]:
     return {**dict.fromkeys(RECORD_SETTINGS), **configs}
 
 
-def record_facts(store: BackupStore, topic: SelectedTopic, values: Mapping[str, str], *, trims: bool) -> RecordFacts:
+def record_facts(
+    store: BackupStore, topic: SelectedTopic, values: Mapping[str, str], *, needs_deletion: bool
+) -> RecordFacts:
     """Describe the saved records. The index has neither keys nor codecs. If the topic's `values` make those matter,
     each partition's first batch is read, because the records from before a change of the setting come first."""
-    saved, time_ms, codecs, needs_deletion = topic.saved, now_ms(), set(), trims
+    saved, time_ms, codecs = topic.saved, now_ms(), set()
     if is_compacting(values) or values.get("compression.type", "producer") != "producer":
         for number in range(len(saved["partitions"])):
             if first := next(PartitionRecords(store, topic, number, lambda damage: None).batches(), None):
@@ -111,14 +113,21 @@ class SettingsChoice:
         return {**configs, **raised}
 
     def interim(
-        self, store: BackupStore, topic: SelectedTopic, final: Mapping[str, str], *, trims: bool
+        self,
+        store: BackupStore,
+        topic: SelectedTopic,
+        final: Mapping[str, str],
+        *,
+        trims: bool,
+        lacks_keys: bool = False,
     ) -> dict[str, str]:
         """Return the settings that the records need, and the margins that the cluster has validated. Raises the
         cluster's refusal of a needed setting."""
         values = {**self._defaults, **final}
         # A replaced topic's records may lack keys, but some hosted clusters never change `delete` to `compact,delete`.
-        facts = record_facts(store, topic, values, trims=trims and (self._validates or not is_expiring(values)))
-        interim = needed_settings(facts, values)
+        needs_deletion = lacks_keys or (trims and (self._validates or not is_expiring(values)))
+        facts = record_facts(store, topic, values, needs_deletion=needs_deletion)
+        interim = needed_settings(facts, values) | ({"cleanup.policy": "delete"} if lacks_keys else {})
         if interim and (error := self._refusal({**final, **interim})):
             error.hint = (
                 f"topic {self._name} needs {settings_text(interim)} while its records are written; "

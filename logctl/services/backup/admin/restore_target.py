@@ -99,7 +99,8 @@ class TargetCheck:
         self._session, self._topic, self._records_of = session, topic, records_of
         held = enumerate(partition_ranges(session, topic))
         self._spans = [(max(first, start_offsets.get(number, 0)), end) for number, (first, end) in held]
-        self._is_compacted = is_compacting(effective_settings(session.cluster, topic.name, session.deadline))
+        values = effective_settings(session.cluster, topic.name, session.deadline)
+        self._is_compacted = records_of(0).is_compacted or is_compacting(values)
 
     def state(self, partition_count: int, ledger: RestoreLedger, protection: Protection) -> TargetState:
         topic = self._topic

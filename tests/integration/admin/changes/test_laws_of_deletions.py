@@ -10,6 +10,7 @@ from support.change_laws.judge import Law
 from support.change_laws.operator import Crash
 from support.change_laws.reader import Fact, StateReader
 from support.change_laws.saved_deletion import SavedTopic
+from support.clients.backups import read_topic
 from support.clusters import apache
 from support.clusters.engine_matrix import APACHE_SETTINGS, HEAP, OUR_SETTINGS
 from support.clusters.real_cluster import running_nodes
@@ -19,6 +20,7 @@ from support.vendors.models import MODELS
 from logctl.admin.topics.changes import delete_topic_by_id
 from logctl.common.errors import OperationFailed
 from logctl.local.apache import node as apache_process
+from logctl.services.backup.admin.joining import TopicJoin
 
 CAPPED = pytest.param("capped-apache", marks=[pytest.mark.java, pytest.mark.xdist_group("capped apache")])
 CLUSTERS = ["logctl", *MODELS, CAPPED]
@@ -142,3 +144,27 @@ def test_the_preview_warns_of_records_that_are_older_than_the_cap(topic, age_day
     topic.create(OWN, age_days)
     warnings = topic.run(f"{topic.deletion} --dry-run -o json").json["warnings"]
     assert any("come back" in warning for warning in warnings) == (age_days > 30), warnings
+
+
+@pytest.mark.parametrize("kind", ["confluent-cloud"])
+@pytest.mark.parametrize("partitions", [2, 3])
+def test_a_replacement_without_a_seal_keeps_a_record_that_follows_the_save(
+    topic, own, model, port, partitions, monkeypatch
+):
+    def write(value):
+        assert not topic.direct.run(f"record produce {topic.name} --partition 0", stdin=value).code
+
+    monkeypatch.setattr("logctl.services.backup.admin.replacing._WATCH_S", 0.001)
+    topic.create(own)
+    topic.run(f"{topic.deletion} -y")
+    topic.run(f"topic create {topic.name} --partitions {partitions}", topic.direct)
+    write(b"early\n")
+    model.refuses = lambda name, value, *_: (name, value) == ("max.message.bytes", "78")
+    replace, commit = f"backup restore --topic {topic.name} --replace -y", TopicJoin.commit
+    with patch.object(TopicJoin, "commit", lambda join: (commit(join), write(b"late\n"))):
+        stopped = topic.operator.run(replace)
+    assert stopped.code
+    assert "cannot be closed to producers" in stopped.err
+    topic.run(replace)
+    values = [value for records in read_topic(f"127.0.0.1:{port}", topic.name).values() for _, value, *_ in records]
+    assert sorted(values) == [b"early", b"late", *[b"value"] * 6]
