@@ -240,6 +240,9 @@ def look(
         fields, factor = _REUSED.get(part, ("", 0))
         if earlier is not None and reuse.is_fresh(part, view.taken_s) and _still_holds(part, earlier, view):
             view = view._replace(**{field: getattr(earlier, field) for field in fields.split()})
+            if part == "closed" and view.closed_topics:
+                with suppress(LogctlError):
+                    view = _with_closed(cluster, view, of_brokers.at_most(min(_PATIENCE_S, of_brokers.left_s / 2)))
             continue
         limit = deadline if part in ("quorum", "moves", "builds") else of_brokers
         limit = limit.at_most(min(_PATIENCE_S, limit.left_s / 2))
@@ -324,7 +327,7 @@ def _idle_state(part: str, view: ClusterView) -> object:
 
 
 def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
-    if earlier.brokers != view.brokers or earlier.moves or earlier.silent:
+    if earlier.brokers != view.brokers or (earlier.moves and part != "closed") or earlier.silent:
         return False
     blocked = any(transaction.is_older_than(LONG_TRANSACTION_MS) for transaction in earlier.transactions)
     faults = {
@@ -332,7 +335,6 @@ def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
         "throttles": any(earlier.throttles),
         "compaction": earlier.uncompacted,
         "transactions": blocked,
-        "closed": earlier.closed_topics,
         "settings": earlier.differing_settings,
     }
     return not faults.get(part)
@@ -505,12 +507,15 @@ def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) 
 
 
 def _with_closed(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    """Not while a listed broker is silent, because reading a shared journal could use up the time."""
+    """Search all topics, or check only those of a reused search again. Reads nothing while a listed broker is silent,
+    because a shared journal could use up the time."""
     if view.unreachable or not cluster.offers("DescribeConfigs"):
         return view
     from logctl.admin.restoring.left_closed import topics_left_closed
 
-    return view._replace(closed_topics=topics_left_closed(cluster, view.topics, deadline))
+    known = {topic.name for topic in view.closed_topics}
+    topics = {name: view.topics[name] for name in known & view.topics.keys()} if known else view.topics
+    return view._replace(closed_topics=topics_left_closed(cluster, topics, deadline))
 
 
 def _with_tiers(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

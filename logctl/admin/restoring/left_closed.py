@@ -1,4 +1,4 @@
-"""Finds the topics that a stopped restore or deletion has left closed to producers, or with interim settings."""
+"""Finds the topics that a stopped restore or deletion has left closed to producers, or incomplete."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.closing_marker import Marker, marker_of
 from logctl.admin.restoring.denials import temporary_rules, visible_rules
-from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, has_interim_settings
+from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.restoring.unfinished import RestoreEntry, unfinished_restores
 from logctl.admin.topics.seals import closing_of
 from logctl.client.admin.configs import topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
@@ -29,13 +30,15 @@ _SIGNS: Final = (
 
 
 class ClosedTopic(NamedTuple):
-    """`denied`: the principals of the topic's temporary ACLs. `plan`: the stopped plan, if the journal has it."""
+    """`denied`: the principals of the topic's temporary ACLs. `plan`: the stopped plan, if the journal has it.
+    `entry`: of an unfinished restore that the settings do not show."""
 
     name: str
     configs: Mapping[str, str]
     marker: Marker | None = None
     denied: Sequence[str] = ()
     plan: JournalledPlan | None = None
+    entry: RestoreEntry | None = None
 
     @property
     def purpose(self) -> str:
@@ -50,7 +53,7 @@ class ClosedTopic(NamedTuple):
 
 
 def topics_left_closed(cluster: Cluster, topics: Mapping[str, Topic], deadline: Deadline) -> tuple[ClosedTopic, ...]:
-    """Return the closed topics and those with interim settings, unless their plan is running. Raises LogctlError."""
+    """Return the closed topics and the unfinished restores, unless their plan is running. Raises LogctlError."""
     names = {topic.name for topic in _closed_topics(cluster, topics, deadline)}
     if not names:
         return ()
@@ -71,7 +74,7 @@ def with_stopped_plan(topic: ClosedTopic, records: Sequence[JournalledPlan]) -> 
 
 
 def _closed_topics(cluster: Cluster, topics: Mapping[str, Topic], deadline: Deadline) -> Iterator[ClosedTopic]:
-    """Yield those of the topics that have a marker, a seal or interim settings, and all topics with temporary ACLs."""
+    """Yield those of the topics that have a marker, a seal or an unfinished restore, and all with temporary ACLs."""
 
     def overrides(names: Collection[str], settings: list[str] | None) -> dict[str, dict[str, str]]:
         entries, _ = topic_configs(cluster, names, deadline, settings)
@@ -80,16 +83,17 @@ def _closed_topics(cluster: Cluster, topics: Mapping[str, Topic], deadline: Dead
     signs, denials = together(
         cluster, lambda: overrides(topics, list(_SIGNS)), lambda: visible_rules(cluster, deadline, AclPermission.DENY)
     )
-    suspects = [name for name, own in signs.items() if marker_of(own) or INTERIM_TIMESTAMP_LIMIT in own.values()]
+    suspects = [name for name, own in signs.items() if marker_of(own) or has_interim_settings(own)]
     configs = {
         name: own for name, own in overrides(suspects, None).items() if marker_of(own) or has_interim_settings(own)
     }
+    entries = unfinished_restores(cluster, deadline)
     denied: dict[str, list[str]] = {}
     for rule in temporary_rules(denials):
         denied.setdefault(rule.resource_name, []).append(rule.principal)
-    for name in sorted({*configs, *denied}):
+    for name in sorted({*configs, *denied, *entries}):
         marker = closing_of(cluster, topics[name]._replace(configs=configs[name])) if name in configs else None
-        yield ClosedTopic(name, configs.get(name, {}), marker, denied.get(name, ()))
+        yield ClosedTopic(name, configs.get(name, {}), marker, denied.get(name, ()), entry=entries.get(name))
 
 
 def _works_on(record: JournalledPlan, topic: ClosedTopic) -> bool:

@@ -1,8 +1,8 @@
-"""Topics that a stopped restore or deletion has left closed to producers, or with interim settings."""
+"""Topics that a stopped restore or deletion has left closed to producers, or incomplete."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.health.causes.evidence import Evidence, Unexplained
@@ -22,6 +22,7 @@ class _KnownRestore(NamedTuple):
     final_changes: Mapping[str, str | None] | None = None
     met_producer: bool = False
     replaces: bool = False
+    store_options: Sequence[str] = ()
 
 
 def closed_topic_causes(evidence: Evidence, unexplained: Unexplained) -> list[Cause]:
@@ -43,8 +44,10 @@ def closed_topic_cause(topic: ClosedTopic) -> Cause:
         hints.append(f"to finish the {purpose}, repeat its command")
         if own:
             remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", own.plan_id]))
-        if has_interim_settings(topic.configs):
+        if topic.entry or has_interim_settings(topic.configs):
             hints.append(f"if producers have written meanwhile, stop them and run `{restore.replace_command}`")
+    if topic.entry:
+        hints.append("if another machine has finished the restore, only end it here with --give-up")
     if topic.marker and not topic.marker.purpose:
         hints.append(
             f"this machine has no record of the topic's earlier {' and '.join(topic.marker.own)}; "
@@ -77,8 +80,13 @@ def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
                 {**dict.fromkeys(arguments["interim_configs"]), **arguments["topic"]["configs"]},
                 OtherProducer.journal_code in record.step(number).codes,
                 arguments.get("replace", False),
+                _store_options(**arguments["store"]) if "store" in arguments else (),
             )
     return _KnownRestore(command)
+
+
+def _store_options(url: str, settings: Mapping[str, str], **_: object) -> list[str]:
+    return ["--store", url, *(f"--store-config={name}={value}" for name, value in settings.items())]
 
 
 def _states(topic: ClosedTopic) -> Iterator[str]:
@@ -87,6 +95,8 @@ def _states(topic: ClosedTopic) -> Iterator[str]:
         yield "records may be missing"
     if has_interim_settings(topic.configs):
         yield "interim settings keep records from expiring or being compacted"
+    elif topic.entry and topic.entry.final_changes:
+        yield f"the topic has interim values of {', '.join(topic.entry.final_changes)}"
 
 
 def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Remedy]:
@@ -97,6 +107,8 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
         label += " with the brokers' defaults"
     if is_interim and final_changes:
         label, changes = "give up, and use the topic with its final settings", {**changes, **final_changes}
+    elif topic.entry:
+        label, changes = "to give up, first set the final settings", {**changes, **topic.entry.final_changes}
     if is_interim and restore.replaces:
         label += f" ({_ONLY_SAVED})"
     elif is_interim and not final_changes:
@@ -112,6 +124,9 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
         yield change_remedy("give up, and remove the temporary ACLs", "acl revoke", topic=[topic.name], **denials)
     if is_interim and not final_changes:
         yield _settings_template(topic)
+    if topic.entry:
+        label = "give up, and use the topic as it is" + (f" ({_ONLY_SAVED})" if restore.replaces else "")
+        yield read_remedy(label, ["backup", "restore", "--topic", topic.name, "--give-up", *restore.store_options])
 
 
 def _settings_template(topic: ClosedTopic) -> Remedy:

@@ -1,4 +1,4 @@
-"""Abandoned changes and playbook runs, and what killed compaction triggers and restores have left.
+"""Abandoned changes and playbook runs, and what killed compaction triggers have left.
 
 These are causes without a check, so that they never close a gate of the change that finishes the work.
 """
@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy
-from logctl.admin.health.causes.unfinished_restores import restore_causes
 from logctl.admin.journal.team_topics import STATE_TOPIC
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.deadline import Deadline
@@ -43,7 +42,7 @@ class UnfinishedWorkReader:
             self._next_search = Deadline(_ALL_TOPICS_EVERY_S)
         if not session.cluster.offers("CompactPartitions"):
             causes += self._trigger_causes(session, {work.work_id for work in abandoned})
-        return causes + restore_causes(session)
+        return causes
 
     def _trigger_causes(self, session: Session, named: set[str]) -> Iterator[Cause]:
         from logctl.admin.compaction.cleaner_settings import (
