@@ -1,6 +1,6 @@
 """Consumers that start before a restore ends continue at their saved offsets."""
 
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
 import pytest
 from support.change_laws.operator import Operator
@@ -8,9 +8,11 @@ from support.clients.committed import Committed
 from support.clients.members import READ, Joining
 from support.clients.members.kinds import kind, names
 from support.clusters.node import running_node
+from support.fakes.live_server import Client
 from support.waiting import wait_until
 
 from logctl.services.backup.admin import restore_run
+from logctl.wire.messages.consumer_group_describe import ConsumerGroupDescribeRequest
 
 pytestmark = pytest.mark.xdist_group("clients-java")
 
@@ -42,15 +44,26 @@ def test_members_wait_through_a_rebalance_and_continue(name, address, cast, tmp_
         return result.out + result.err
 
     def join():
-        members.append(kind(name, lambda: cast("java")).join(Joining(address, topic, topic)))
+        members.append(kind(name, lambda: cast("java")).join(Joining(address, topic, topic, session_timeout_ms=60_000)))
         stack.callback(members[-1].leave)
+
+    def described():
+        with closing(Client(int(address.rpartition(":")[2]))) as client:
+            return client.ask(ConsumerGroupDescribeRequest([topic]), 0).groups[0]
 
     def move_after_a_rebalance(*arguments, **options):
         if not members:
             join()
-        wait_until(members[0].assignment, "the first assignment")
-        join()
-        wait_until(lambda: all(len(member.assignment()) == 1 for member in members), "the rebalance")
+        if name.endswith("consumer"):
+            join()
+            wait_until(lambda: len(described().members) == 2 and described().group_state == "Stable", "both members")
+            assert not any(member.target_assignment.topic_partitions for member in described().members)
+        else:
+            wait_until(members[0].assignment, "the first assignment")
+            join()
+            # librdkafka begins the second round of a cooperative rebalance only when it has its offsets.
+            settled = members[:1] if name == "librdkafka cooperative" else members
+            wait_until(lambda: all(len(member.assignment()) == 1 for member in settled), "the rebalance")
         return move_groups(*arguments, **options)
 
     def values():

@@ -4,12 +4,15 @@ Every step here is taken while a heartbeat or join of one member is answered, as
 own. The group epoch rises when a member's subscription changes, when a member goes, or when the *metadata hash* shows
 that a topic the group reads has come, gone or grown.
 
+A topic that logctl is restoring counts as missing. Its offsets are withheld (`commits.py`), and `poll` of a Java consumer
+with this protocol throws once an assigned partition has had no offset for `default.api.timeout.ms`.
+
 A new target is computed at most once in `group.consumer.assignment.interval.ms`, so that many joins cost few divisions.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult
@@ -22,6 +25,7 @@ from logctl.engine.broker.groups.epoch_rules import is_assignment_due, topics_ha
 from logctl.engine.broker.groups.regex import InvalidPattern, matching
 from logctl.engine.broker.groups.settings import METADATA_REFRESH_MS, REGEX_REFRESH_MIN_MS
 from logctl.wire import errors
+from logctl.wire.closed_topics import is_restoring
 from logctl.wire.errors import WireError
 
 ASSIGNORS: Final[dict[str, Assignor]] = {"uniform": assign_uniformly, "range": assign_ranges}
@@ -36,12 +40,16 @@ class TargetAssignmentBuilder:
     # Topics.
 
     def topic_ids(self, group: ConsumerGroup, member: ConsumerGroupMember) -> frozenset[bytes]:
-        """The topics the member reads and that exist."""
+        """The topics the member reads and that can be assigned."""
         topics = self._context.image.topics
-        return frozenset(topics[name].topic_id for name in group.topics_of(member) if name in topics)
+        return frozenset(topics[name].topic_id for name in self._assignable(group.topics_of(member)))
 
     def metadata_hash(self, group: ConsumerGroup) -> int:
-        return topics_hash(self._context.image, group.subscribed_names())
+        return topics_hash(self._context.image, self._assignable(group.subscribed_names()))
+
+    def _assignable(self, names: Iterable[str]) -> list[str]:
+        image = self._context.image
+        return [name for name in set(names) if name in image.topics and not is_restoring(image.topic_configs(name))]
 
     def refresh(self, result: CoordinatorResult, group: ConsumerGroup, bump: bool) -> None:
         """Raise the group epoch if `bump` says so or the topics have changed; look again in an hour at the latest."""
@@ -117,8 +125,8 @@ class TargetAssignmentBuilder:
             member_id: MemberSubscription(self.topic_ids(group, member), member.instance_id, group.target_of(member_id))
             for member_id, member in group.members.items()
         }
-        topics = (self._context.image.topics.get(name) for name in set(group.subscribed_names()))
-        sizes = {topic.topic_id: len(topic.partitions) for topic in topics if topic is not None}
+        topics = (self._context.image.topics[name] for name in self._assignable(group.subscribed_names()))
+        sizes = {topic.topic_id: len(topic.partitions) for topic in topics}
         return self._assignor(group)(wishes, dict(sorted(sizes.items())))
 
     def _assignor(self, group: ConsumerGroup) -> Assignor:
