@@ -30,6 +30,8 @@ from logctl.common.errors import LogctlError, OperationFailed
 
 _COMMIT_EVERY_S: Final = 5.0
 _FIRST_PARTITIONS_S: Final = 10.0
+_PENDING_SHARE: Final = 0.5
+"""The part of the time limit for which pending offsets are awaited."""
 
 
 class GroupReader:
@@ -140,7 +142,7 @@ class GroupReader:
 
     def _committed_offsets(self, partitions: set[TopicPartition], deadline: Deadline) -> Mapping[TopicPartition, int]:
         """Return the group's offsets, once neither a transaction nor a restore is about to change them."""
-        patience, backoff = deadline.at_most(deadline.left_s / 2), Backoff()
+        patience, backoff = deadline.at_most(deadline.left_s * _PENDING_SHARE), Backoff()
         while True:
             try:
                 offsets = stable_offsets(self._coordinators.cluster, self._group, sorted(partitions), deadline)

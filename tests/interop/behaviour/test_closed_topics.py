@@ -154,7 +154,7 @@ def test_no_record_is_acknowledged_after_the_last_save_and_a_failed_deletion_reo
 
 
 @ONE_NODE
-def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, target, deletion):
+def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, target, deletion):
     def run(*words):
         return run_command(*words, "--context", "saving", stdin=b"a\n")
 
@@ -162,10 +162,11 @@ def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, target, dele
         return run("state", "export", "--topic", target.name, "-o", "json").json["topics"][0]["configs"]
 
     run_killed(None, "logctl.services.backup.admin.deletions:shut_out_producers", 1, *deletion)
+    cluster.barrier.wait()
     clone = run("topic", "clone", target.name, f"{target.name}-clone", "--dry-run", "-o", "json").json
     assert exported() == clone["steps"][0]["arguments"]["configs"] == OWN
     assert "is closed for its deletion" in run("topic", "describe", target.name).err
-    refused = run("record", "produce", target.name, "--timeout", "2s").err
+    refused = run("record", "produce", target.name, "--timeout", "5s").err
     assert "is closed for its deletion" in refused
     assert "min.insync.replicas" not in refused
     health = run("cluster", "health", "closed-topics", "-o", "json")
@@ -173,4 +174,5 @@ def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, target, dele
     assert (health.code, report["verdict"]) == (1, "critical")
     [cause] = [cause for cause in report["causes"] if target.name in cause["subject"]]
     assert run_command(*shlex.split(cause["remedies"][-1]["command"])[1:], "-y").code == 0
+    cluster.barrier.wait()
     assert (target.write(), exported()) == (None, OWN)

@@ -11,7 +11,6 @@ from support.change_laws.operator import Crash, Operator
 from support.clients import PATIENCE_S
 from support.clients.backups import read_topic
 from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, only
-from support.waiting import wait_until
 
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import UNFINISHED_SIGN
@@ -31,7 +30,8 @@ APPEND_TIME = "message.timestamp.type=LogAppendTime"
 class Site:
     """A topic of two partitions, a store, and operators on several machines. `@` stands for the topic."""
 
-    def __init__(self, address, topic, folder):
+    def __init__(self, cluster, topic, folder):
+        address, self._barrier = cluster.bootstrap, cluster.barrier
         self.address, self.topic, self._folder = address, topic, folder
         self.admin = AdminClient({"bootstrap.servers": address})
         (folder / "store").mkdir()
@@ -42,6 +42,7 @@ class Site:
     def __call__(self, line, code=0, machine="first"):
         result = Operator(self._folder / machine, self.address).run(line.replace("@", self.topic))
         assert result.code == code, result.out + result.err
+        self._barrier.wait()
         return result
 
     def lose(self, *settings, later="", keys="abc", age_ms=DAY_MS):
@@ -72,7 +73,7 @@ class Site:
         edit = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
         resource = ConfigResource("topic", self.topic, incremental_configs=[edit])
         self.admin.incremental_alter_configs([resource])[resource].result(PATIENCE_S)
-        wait_until(lambda: self.admin.describe_configs([resource])[resource].result()[name].value == value, name)
+        self._barrier.wait()
 
     def crash(self):
         def crash():
@@ -101,8 +102,13 @@ def between_partitions(function):
 
 @pytest.fixture
 def site(cluster, fresh, tmp_path, monkeypatch):
+    def close(guard, changes=None, close=RestoreGuard.close):
+        close(guard, changes)
+        cluster.barrier.wait()  # in place of the watch, during which a leader applies the settings
+
+    monkeypatch.setattr(RestoreGuard, "close", close)
     monkeypatch.setattr("logctl.admin.restoring.guard._WATCH_S", 0.001)
-    yield (site := Site(cluster.bootstrap, fresh("restored"), tmp_path))
+    yield (site := Site(cluster, fresh("restored"), tmp_path))
     site("topic delete @ --if-exists -y")
 
 

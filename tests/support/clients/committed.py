@@ -31,11 +31,14 @@ class Committed:
 
     def look(self) -> dict[int, int]:
         """By partition, for groups that read one topic. Raises `WireError`, and `OSError` when the node is down."""
+        return {entry.partition_index: entry.committed_offset for entry in self.entries()}
+
+    def entries(self) -> list[Any]:
         answer = self._ask_coordinator(OffsetFetchRequest(groups=[OffsetFetchRequestGroup(self._group, topics=None)]))
         [group] = answer.groups
         if group.error_code:
             raise WireError(group.error_code)
-        return {one.partition_index: one.committed_offset for topic in group.topics for one in topic.partitions}
+        return [entry for topic in group.topics for entry in topic.partitions]
 
     def put(self, topic: str, offsets: Mapping[int, int], metadata: str = "") -> None:
         """As somebody who is no member; waits until there is a coordinator. Raises `WireError`."""

@@ -79,10 +79,10 @@ class MatrixCluster:
     def settle(self) -> None:
         """Wait until every broker has applied all changes so far, unless a broker is down."""
         if self.nodes > 1 and not self._down:
-            self._barrier.wait()
+            self.barrier.wait()
 
     @cached_property
-    def _barrier(self) -> MetadataBarrier:
+    def barrier(self) -> MetadataBarrier:
         return MetadataBarrier([address.port for address in parse_addresses(self.bootstrap)])
 
     def offers(self, api: str) -> bool:

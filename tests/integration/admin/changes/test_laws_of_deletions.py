@@ -159,7 +159,7 @@ def test_a_replacement_without_a_seal_keeps_a_record_that_follows_the_save(
     topic.run(f"{topic.deletion} -y")
     topic.run(f"topic create {topic.name} --partitions {partitions}", topic.direct)
     write(b"early\n")
-    model.refuses = lambda name, value, *_: (name, value) == ("max.message.bytes", "78")
+    model.refuses = lambda name, is_new_topic: name == "compression.type"
     replace, commit = f"backup restore --topic {topic.name} --replace -y", TopicJoin.commit
     with patch.object(TopicJoin, "commit", lambda join: (commit(join), write(b"late\n"))):
         stopped = topic.operator.run(replace)

@@ -4,7 +4,7 @@ import re
 from contextlib import closing
 
 import pytest
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, Message
 from support.change_laws.operator import Crash
 from support.clients.backups import write_transactions
 from support.clients.committed import Committed
@@ -12,15 +12,16 @@ from support.clients.librdkafka import SILENCE
 from support.fakes.live_server import Client
 from support.waiting import wait_until
 
+from logctl.client.admin.offsets import commit_offsets
 from logctl.services.backup.admin import restore_run
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 
 pytestmark = [pytest.mark.xdist_group("safety rules"), pytest.mark.usefixtures("brief_watches")]
 
 
-def consumer_of(logctl, group=None):
+def consumer_of(logctl):
     settings = {"auto.offset.reset": "earliest", "enable.auto.commit": False, "logger": SILENCE}
-    return closing(Consumer({"bootstrap.servers": logctl.bootstrap, "group.id": group or logctl.topic, **settings}))
+    return closing(Consumer({"bootstrap.servers": logctl.bootstrap, "group.id": logctl.topic, **settings}))
 
 
 @pytest.fixture
@@ -46,7 +47,7 @@ def before_commit(monkeypatch):
     return calls
 
 
-def test_a_consumer_waits_for_an_interrupted_restore(logctl, restore, before_commit):
+def test_a_consumer_waits_for_an_interrupted_restore(logctl, restore, before_commit, monkeypatch):
     def crash():
         raise Crash
 
@@ -54,10 +55,13 @@ def test_a_consumer_waits_for_an_interrupted_restore(logctl, restore, before_com
     before_commit.append(crash)
     with pytest.raises(Crash):
         logctl(restore)
-    assert "a restore" in logctl("record consume @ --group @ --from beginning --timeout 2s", 1).err
+    monkeypatch.setattr("logctl.admin.groups.reader._PENDING_SHARE", 0)
+    assert "a restore" in logctl("record consume @ --group @ --from beginning", 1).err
     with consumer_of(logctl) as consumer:
         consumer.subscribe([logctl.topic])
-        wait_until(consumer.assignment, "the assignment")
+        assert not isinstance(
+            wait_until(lambda: consumer.poll(0.05) or consumer.assignment(), "the assignment"), Message
+        )
         logctl(restore)
         assert consumer.poll(60).key() == b"d"
 
@@ -70,17 +74,23 @@ def test_a_member_with_a_position_in_the_deleted_topic_is_refused(logctl, restor
         logctl(restore, 5)
 
 
-def test_offsets_are_set_only_after_a_member_has_given_up_the_deleted_topic(logctl, restore):
+def test_offsets_are_set_only_after_a_member_has_given_up_the_deleted_topic(logctl, restore, monkeypatch):
     names = {"group_id": logctl.topic, "member_id": "slow"}
     join = {"rebalance_timeout_ms": 60_000, "subscribed_topic_names": [logctl.topic], "topic_partitions": []}
+    offsets = []
+
+    def commit_and_leave(*arguments, **options):
+        refused = commit_offsets(*arguments, **options)
+        offsets.append(Committed(logctl.bootstrap, logctl.topic).look())
+        client.ask(ConsumerGroupHeartbeatRequest(**names, member_epoch=-1), 1)
+        return refused
+
+    monkeypatch.setattr("logctl.services.backup.admin.restore_groups.commit_offsets", commit_and_leave)
     with closing(Client(int(logctl.bootstrap.rpartition(":")[2]))) as client:
         assert client.ask(ConsumerGroupHeartbeatRequest(**names, **join), 1).assignment.topic_partitions
         logctl("topic delete @ -y")
-        assert logctl.run(f"{restore} --timeout 2s".replace("@", logctl.topic)).code
-        assert logctl.offsets() == {}
-        client.ask(ConsumerGroupHeartbeatRequest(**names, member_epoch=-1), 1)
-    logctl(restore)
-    assert logctl.offsets() == {0: 3}
+        logctl(restore)
+    assert (offsets[0], offsets[-1]) == ({}, {0: 3})
 
 
 def test_a_denied_group_does_not_keep_the_topic_closed(logctl, restore):
@@ -123,6 +133,7 @@ def test_commit_metadata_is_copied_only_if_no_gap_follows_the_offset(logctl, tmp
     [remaining] = logctl(f"backup restore --store {tmp_path} --topic @ -o json").json["remaining"]
     assert remaining["fields"]["groups"] == [f"{logctl.topic}-1", f"{logctl.topic}-7"]
     for offset, restored in expected.items():
-        with consumer_of(logctl, f"{logctl.topic}-{offset}") as consumer:
-            [entry] = consumer.committed([TopicPartition(logctl.topic, 0)], 60)
-        assert (entry.offset, entry.metadata or None) == restored
+        [entry] = Committed(
+            logctl.bootstrap, f"{logctl.topic}-{offset}"
+        ).entries()  # librdkafka reads past the metadata
+        assert (entry.committed_offset, entry.metadata or None) == restored

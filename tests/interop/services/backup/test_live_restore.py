@@ -76,7 +76,11 @@ class SupervisedConsumer:
     """A consumer of `orders` that a supervisor restarts at the worst moment: the topic has records, but no offsets."""
 
     def __init__(self, bootstrap, stack, monkeypatch):
-        self.joining, self.stack, self.runs = Joining(bootstrap, "supervised", "orders"), stack, []
+        self.joining, self.stack, self.runs = (
+            Joining(bootstrap, "supervised", "orders", session_timeout_ms=60_000),
+            stack,
+            [],
+        )
         move_groups = restore_run.move_groups
 
         def move_after_a_restart(session, topic, *arguments, **options):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import count
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
@@ -12,6 +13,7 @@ from logctl.admin.health.checks import find, judge
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.nodes.cluster_view import _ASKS, PARTS, ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.restoring.left_closed import ClosedTopic
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -164,3 +166,16 @@ def test_only_costly_parts_are_reused(cost_s: float, requests: int) -> None:
             view = look(Cluster(client), Deadline(10.0), ["log_dirs"], earlier=view, reuse=reuse)
             assert list(view.log_dirs) == [1]
         assert scripted.brokers[1].count("DescribeLogDirs") == requests
+
+
+def test_between_costly_searches_only_the_closed_topics_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    search = Mock(side_effect=[*[(ClosedTopic("a", {}),)] * 3, ()])
+    monkeypatch.setattr("logctl.admin.restoring.left_closed.topics_left_closed", search)
+    monkeypatch.setattr("logctl.admin.nodes.cluster_view.topics_of", lambda *_: (dict.fromkeys("ab"), {}))
+    monkeypatch.setattr(Cluster, "offers", lambda _, api: api == "DescribeConfigs")
+    reuse, view = Reuse(count(0.0).__next__), None
+    with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        for _ in range(5):
+            view = look(Cluster(client), Deadline(60.0), ["closed"], earlier=view, clock=lambda: 0.0, reuse=reuse)
+    assert ["".join(call.args[1]) for call in search.call_args_list] == ["ab", "ab", "a", "a"]
+    assert view.closed_topics == ()
