@@ -18,20 +18,19 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from logctl.admin.groups.operations import is_live, live_group
+from logctl.admin.groups.stored_offsets import positions_of
+from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
-from logctl.client.admin.offsets import stable_offsets
 from logctl.client.consuming.consumer import Consumer
 from logctl.client.consuming.group_member import ConsumerMembership, GroupMember
 from logctl.client.coordinators import Coordinators
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
 
 _COMMIT_EVERY_S: Final = 5.0
 _FIRST_PARTITIONS_S: Final = 10.0
-_PENDING_SHARE: Final = 0.5
-"""The part of the time limit for which pending offsets are awaited."""
 
 
 class GroupReader:
@@ -118,7 +117,8 @@ class GroupReader:
             self._member.leave(Deadline(self._timeout_s))
             raise OperationFailed(
                 f"group {self._group} assigned no partition to this consumer",
-                f"run `logctl group members {self._group}` to see the assignments, or add --follow to wait",
+                f"run `logctl group members {self._group}` to see the assignments, or add --follow to wait; "
+                "logctl brokers assign no partition of a topic during a restore",
             )
 
     def _on_revoked(self, partitions: set[TopicPartition]) -> None:
@@ -132,7 +132,7 @@ class GroupReader:
         self._drop(partitions)
 
     def _on_assigned(self, partitions: set[TopicPartition], deadline: Deadline) -> None:
-        self._consumer.take(sorted(partitions), self._committed_offsets(partitions, deadline), deadline)
+        self._consumer.take(sorted(partitions), self._committed_offsets(deadline), deadline)
 
     def _drop(self, partitions: set[TopicPartition]) -> None:
         self._consumer.drop(partitions)
@@ -140,19 +140,14 @@ class GroupReader:
             partition: offset for partition, offset in self._committed.items() if partition not in partitions
         }
 
-    def _committed_offsets(self, partitions: set[TopicPartition], deadline: Deadline) -> Mapping[TopicPartition, int]:
-        """Return the group's offsets, once neither a transaction nor a restore is about to change them."""
-        patience, backoff = deadline.at_most(deadline.left_s * _PENDING_SHARE), Backoff()
-        while True:
-            try:
-                offsets = stable_offsets(self._coordinators.cluster, self._group, sorted(partitions), deadline)
-                return {partition: committed.offset for partition, committed in offsets.items()}
-            except LogctlError as error:
-                if error.kafka_name != "UNSTABLE_OFFSET_COMMIT":
-                    raise
-                if patience.expired:
-                    raise OperationFailed(
-                        f"a restore or an open transaction has yet to set the offsets of group {self._group}",
-                        "repeat the command later; `logctl cluster health` and `logctl txn list` show what is open",
-                    ) from error
-            backoff.pause(patience)
+    def _committed_offsets(self, deadline: Deadline) -> Mapping[TopicPartition, int]:
+        failures: dict[str, LogctlError] = {}
+        without_members = Group(self._group, "", "", "", "", self._coordinators.of[self._group], ())
+        positions = positions_of(self._coordinators, {self._group: without_members}, failures, deadline)
+        for failure in failures.values():
+            raise failure
+        return {
+            (topic, entry.partition): entry.offset
+            for topic, entries in positions.get(self._group, {}).items()
+            for entry in entries
+        }

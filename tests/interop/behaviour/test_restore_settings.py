@@ -238,7 +238,7 @@ def test_a_restore_with_the_interim_settings_of_0_6_0_is_finished(site):
 def test_a_restore_is_continued_after_a_compaction(site):
     site.lose("cleanup.policy=compact", "max.message.bytes=800", keys="aabcb")
     site.crash()
-    site("compact trigger @ -y")
+    site("compact trigger @ --wait -y")
     site(site.restore, machine="second")
     (_, present), (_, saved) = site.state(), site.saved
     assert (present[0], present[1]) == ([saved[0][index] for index in (1, 3, 4)], saved[1])

@@ -4,8 +4,8 @@ Every step here is taken while a heartbeat or join of one member is answered, as
 own. The group epoch rises when a member's subscription changes, when a member goes, or when the *metadata hash* shows
 that a topic the group reads has come, gone or grown.
 
-A topic that logctl is restoring counts as missing. Its offsets are withheld (`commits.py`), and `poll` of a Java consumer
-with this protocol throws once an assigned partition has had no offset for `default.api.timeout.ms`.
+A topic that logctl is restoring counts as missing. Its offsets are withheld (`commits.py`), and `poll` of a Java
+consumer with this protocol throws once an assigned partition has had no offset for `default.api.timeout.ms`.
 
 A new target is computed at most once in `group.consumer.assignment.interval.ms`, so that many joins cost few divisions.
 """

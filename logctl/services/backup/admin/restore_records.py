@@ -39,11 +39,15 @@ class PartitionRecords:
         self._untranslated = sorted({offset for partition, offset, _ in committed if partition == number}, reverse=True)
         self._translated: dict[int, int] = {}
         self._is_cut = False
-        self.is_compacted = is_compacted(topic.saved)
+        self._saved = topic.saved
         self.count = 0
         """The records so far, including those of the batch that was yielded last."""
         self.end_offset = 0
         """The saved offset behind those records."""
+
+    @property
+    def is_compacted(self) -> bool:
+        return is_compacted(self._saved)
 
     def index_of(self, committed: int) -> int:
         """Return how many restored records precede a group's offset. Call this after `batches`."""

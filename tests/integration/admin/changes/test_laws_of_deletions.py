@@ -146,11 +146,9 @@ def test_the_preview_warns_of_records_that_are_older_than_the_cap(topic, age_day
     assert any("come back" in warning for warning in warnings) == (age_days > 30), warnings
 
 
-@pytest.mark.parametrize("kind", ["confluent-cloud"])
+@pytest.mark.parametrize("kind", [CAPPED])
 @pytest.mark.parametrize("partitions", [2, 3])
-def test_a_replacement_without_a_seal_keeps_a_record_that_follows_the_save(
-    topic, own, model, port, partitions, monkeypatch
-):
+def test_a_replacement_without_a_seal_keeps_a_record_that_follows_the_save(topic, own, port, partitions, monkeypatch):
     def write(value):
         assert not topic.direct.run(f"record produce {topic.name} --partition 0", stdin=value).code
 
@@ -159,7 +157,7 @@ def test_a_replacement_without_a_seal_keeps_a_record_that_follows_the_save(
     topic.run(f"{topic.deletion} -y")
     topic.run(f"topic create {topic.name} --partitions {partitions}", topic.direct)
     write(b"early\n")
-    model.refuses = lambda name, is_new_topic: name == "compression.type"
+    monkeypatch.setattr("logctl.admin.restoring.closing.SEAL_SETTINGS", {"compression.type": "refused"})
     replace, commit = f"backup restore --topic {topic.name} --replace -y", TopicJoin.commit
     with patch.object(TopicJoin, "commit", lambda join: (commit(join), write(b"late\n"))):
         stopped = topic.operator.run(replace)

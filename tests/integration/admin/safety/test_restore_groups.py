@@ -4,7 +4,7 @@ import re
 from contextlib import closing
 
 import pytest
-from confluent_kafka import Consumer, Message
+from confluent_kafka import Consumer
 from support.change_laws.operator import Crash
 from support.clients.backups import write_transactions
 from support.clients.committed import Committed
@@ -55,13 +55,13 @@ def test_a_consumer_waits_for_an_interrupted_restore(logctl, restore, before_com
     before_commit.append(crash)
     with pytest.raises(Crash):
         logctl(restore)
-    monkeypatch.setattr("logctl.admin.groups.reader._PENDING_SHARE", 0)
+    monkeypatch.setattr("logctl.admin.groups.reader._FIRST_PARTITIONS_S", 0)
     assert "a restore" in logctl("record consume @ --group @ --from beginning", 1).err
     with consumer_of(logctl) as consumer:
         consumer.subscribe([logctl.topic])
-        assert not isinstance(
-            wait_until(lambda: consumer.poll(0.05) or consumer.assignment(), "the assignment"), Message
-        )
+        early = []
+        wait_until(lambda: early.extend(consumer.consume(1, 0.05)) or consumer.assignment(), "the assignment")
+        assert early == []
         logctl(restore)
         assert consumer.poll(60).key() == b"d"
 
