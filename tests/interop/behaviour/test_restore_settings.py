@@ -250,3 +250,11 @@ def test_a_compacted_topic_comes_back_with_a_later_record_without_a_key(site):
     site.lose("max.message.bytes=800", later="cleanup.policy=compact", keys="ab-cd")
     site(site.restore)
     assert site.state() == site.saved
+
+
+@only(OURS)
+def test_a_seal_that_0_6_0_has_saved_is_not_restored(site):
+    with patch("logctl.services.backup.admin.source.unmarked", lambda values, _: values):
+        site.lose(later="max.message.bytes=78 compression.type=gzip")
+    assert "while it was sealed" in site(site.restore).err
+    assert site.state() == ({}, site.saved[1])

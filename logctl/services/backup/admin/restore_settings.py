@@ -8,7 +8,7 @@ from typing import Final
 
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.configs.closing_marker import unmarked
+from logctl.admin.configs.closing_marker import marker_of, unmarked
 from logctl.admin.configs.inheritance import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
@@ -90,7 +90,12 @@ class SettingsChoice:
         stays = {} if self._validates else self._own  # such a cluster may refuse to unset a setting
         effective = saved["effective"].items()
         configs = {name: value for name, value in effective if self._defaults.get(name) != value or name in stays}
-        return configs | saved["configs"]
+        if seal := marker_of(saved["configs"]):
+            self.warnings.append(
+                f"an earlier release saved the source of topic {self._name} while it was sealed, so the point lacks "
+                f"its {' and '.join(seal.own)}; give the values with --config, or choose an earlier --point"
+            )
+        return configs | unmarked(saved["configs"])
 
     def final(self, saved: SavedTopic, configs: Mapping[str, str], given: Collection[str]) -> dict[str, str]:
         """Return the settings with a retention that keeps the records, except for the limits that are `given`.
