@@ -91,7 +91,7 @@ class BackupSource:
         if any(partition.leader is None for partition in topic.partitions):
             self.give_up(topic.name, "a partition has no leader")
             return
-        marker = closing_of(self._cluster, topic._replace(configs=settings.values))
+        marker = closing_of(self._cluster, topic._replace(configs=dict(settings.values)))
         if marker and not marker.purpose:
             self._sealed_elsewhere.add(topic.name)
         values = unmarked(settings.values, marker)
