@@ -40,6 +40,7 @@ nav:
           - guides/acls.md
           - guides/compaction.md
           - guides/lag.md
+          - guides/dead-letters.md
           - guides/history.md
       - Automation:
           - guides/playbooks.md
@@ -88,6 +89,7 @@ nav:
           - reference/dashboard.md
           - reference/health.md
           - reference/lag.md
+          - reference/record-copy.md
           - reference/reassignment.md
           - reference/compaction.md
           - reference/state-acls.md

@@ -193,8 +193,7 @@ def _starts_in(data: Bytes, count: int) -> Numbers:
     In front of a record's attributes, which are 0, lies its length. So each zero may mark a record, and each mark leads
     to the next one by the length. Marks are followed from the first one, twice as many in each round.
     """
-    marks = np.flatnonzero(data[1:] == 0)
-    if count < _FEWEST_MARKED or len(marks) > _MOST_MARKS * count:
+    if count < _FEWEST_MARKED or len(marks := np.flatnonzero(data[1:] == 0)) > _MOST_MARKS * count:
         return _walk(data.tobytes(), count)
     marks -= (marks > 0) & (data[marks - 1] >= 0x80)
     marks = np.append(marks, len(data))
@@ -219,7 +218,9 @@ def _walk(data: bytes, count: int) -> Numbers:
         found.append(at)
         length = data[at]
         at += 1
-        if length >= 0x80:
+        if length >= 0x80 > data[at]:
+            length, at = length & 0x7F | data[at] << 7, at + 1
+        elif length >= 0x80:
             length, at = _long_number(data, length & 0x7F, at)
         at += length >> 1
     if at > len(data):

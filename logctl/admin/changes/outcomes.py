@@ -174,7 +174,7 @@ def progress_text(event: Progressed) -> str:
     """Format a step's progress: '3 of 12 partitions done, 1.2 GiB of 4.0 GiB, about 2 min left, throttled to 10
     MiB/s'."""
     parts = [
-        f"{event.done} of {counted(event.total, event.noun)} done"
+        f"{event.done:,} of {counted(event.total, event.noun)} done"
         if event.total
         else f"this step has no {event.noun} left to wait for"
     ]

@@ -1,36 +1,39 @@
 """Turns fetched batches into batches for the targets.
 
-Where a partition is copied as it is, the records are not decoded. Otherwise the decoded records only decide where each
-record goes: the bytes of its key, value and headers are still those of the source.
+Where a partition is copied as it is, the records are not decoded. Otherwise their keys, or for filters and origins the
+whole records, decide where each record goes. The bytes of key, value and headers are always those of the source.
 """
 
 from __future__ import annotations
 
 import sys
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise, repeat
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from logctl.admin.copying.arguments import RecordCopy
 from logctl.admin.copying.origins import origin_headers
-from logctl.admin.copying.source import destinations
+from logctl.admin.copying.source import destinations, key_destinations
 from logctl.admin.records.filters import Keep
 from logctl.client.consuming.read_errors import UnreadableBatch, partition_text
 from logctl.client.consuming.span_reader import Portion
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.producing.batches import OutgoingBatch
-from logctl.client.producing.batches_encoding import SourceRows, read_rows
+from logctl.client.producing.batches_encoding import SourceRows, chosen_rows, read_rows
 from logctl.client.producing.batches_rewriter import BatchRewriter, DamagedRecords, PartitionRewrite, rewritten_rows
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.compression import DEFAULT_LIMIT_BYTES
 from logctl.wire.errors import WireError
+from logctl.wire.record_columns import Numbers
 from logctl.wire.record_list import read_records
-from logctl.wire.records import BatchHeader, Record, check_batch, record_data, with_more_headers
+from logctl.wire.records import BatchHeader, Record, check_batch, read_varint, record_data, with_more_headers
 
-_DECODED_BYTES: Final = 1 << 20
-_DECODED_RECORDS: Final = 10_000
+_DECODED_BYTES: Final = 3 << 20
+_RECORD_OBJECT_BYTES: Final = 200
 _PACE_S: Final = 0.25
 """With a rate, a chunk has the records of this time."""
 
@@ -61,8 +64,9 @@ class ChunkMaker:
 
     def __init__(self, copy: RecordCopy, keep: Keep | None, limits: Mapping[str, int]) -> None:
         self._copy, self._keep, self._limits = copy, keep, limits
-        needs_records = keep or copy["to_origin"] or copy["origin_headers"] or copy["rate"]
-        self._is_plain = copy["keeps_partitions"] and copy["keeps_timestamps"] and not needs_records
+        self._needs_records = bool(keep or copy["to_origin"] or copy["origin_headers"])
+        is_altered = self._needs_records or copy["rate"]
+        self._is_plain = copy["keeps_partitions"] and copy["keeps_timestamps"] and not is_altered
         self._most_records = max(1, int(copy["rate"] * _PACE_S)) if copy["rate"] else sys.maxsize
 
     def chunks(self, portion: Portion) -> Iterator[CopyChunk]:
@@ -72,7 +76,7 @@ class ChunkMaker:
             if self._is_plain and batches and batches[-1][1].last_offset < portion.until:
                 yield self._whole(portion, batches)
                 return
-            for records, rows, codec in _decoded(batches, portion.since):
+            for records, rows, codec in _decoded(batches, portion.since, self._needs_records):
                 yield from self._selected(portion, records, rows, codec)
         except WireError as error:
             where = f"{partition_text(portion.partition)}, offsets {portion.since} to {portion.until - 1}"
@@ -92,54 +96,76 @@ class ChunkMaker:
         return CopyChunk(number, refused.offset if refused else portion.until, placed, refused=refused)
 
     def _selected(self, portion: Portion, records: list[Record], rows: SourceRows, codec: int) -> Iterator[CopyChunk]:
-        keep, data, ends = self._keep, rows.bodies.data, [0, *np.cumsum(rows.body_bytes).tolist()]
-        kept = [
-            row for row, record in enumerate(records) if record.offset < portion.until and (not keep or keep(record))
-        ]
+        copy, number = self._copy, portion.partition[1]
+        kept = np.flatnonzero(rows.offsets < portion.until)
+        if self._keep:
+            kept = np.flatnonzero(list(map(self._keep, records[: len(kept)])))
+        if records:
+            places = destinations(copy, number, [records[row] for row in kept.tolist()])
+        else:
+            places = key_destinations(copy, number, _keys(rows)[: len(kept)])
+        if copy["origin_headers"]:
+            rows = _with_origins(rows, portion.partition, records)
         for start in range(0, len(kept), self._most_records):
-            part = kept[start : start + self._most_records]
-            bodies: list[bytes | memoryview] = [data[ends[row] : ends[row + 1]] for row in part]
-            if self._copy["origin_headers"]:
-                headers = (origin_headers(portion.partition, records[row]) for row in part)
-                bodies = list(map(with_more_headers, bodies, headers))
-            yield self._routed(portion.partition[1], [records[row] for row in part], bodies, codec)
+            part = slice(start, start + self._most_records)
+            yield self._routed(number, rows, kept[part], places[part], codec)
 
-    def _routed(self, number: int, records: list[Record], bodies: list[bytes | memoryview], codec: int) -> CopyChunk:
-        by_place: dict[TopicPartition | None, list[int]] = {}
-        for row, place in enumerate(destinations(self._copy, number, records)):
-            by_place.setdefault(place, []).append(row)
-        offsets = np.array([record.offset for record in records], np.int64)
-        times_ms = np.array([record.timestamp for record in records], np.int64)
-        if not self._copy["keeps_timestamps"]:
-            times_ms[:] = now_ms()
-        sizes, batches = np.array(list(map(len, bodies)), np.int64), []
+    def _routed(
+        self, number: int, rows: SourceRows, kept: Numbers, places: Sequence[TopicPartition | None], codec: int
+    ) -> CopyChunk:
+        """Return the chunk of the `kept` rows, which go to these places."""
+        by_place: dict[TopicPartition | None, list[int]] = defaultdict(list)
+        for row, place in zip(kept.tolist(), places, strict=True):
+            by_place[place].append(row)
+        batches = []
         for place in filter(None, by_place):
-            joined, chosen = b"".join([bodies[row] for row in by_place[place]]), np.array(by_place[place])
-            columns = offsets[chosen], times_ms[chosen], np.full(len(chosen), -1), sizes[chosen]
-            rows = SourceRows(*columns, np.frombuffer(joined, np.uint8), [0, len(chosen)])
-            rewrite = rewritten_rows(rows, codec, self._limits.get(place[0], sys.maxsize))
+            chosen = chosen_rows(rows, np.array(by_place[place]))
+            if not self._copy["keeps_timestamps"]:
+                chosen.timestamps_ms[:] = now_ms()
+            rewrite = rewritten_rows(chosen, codec, self._limits.get(place[0], sys.maxsize))
             if refused := _refused(number, place[0], rewrite):
-                count = int(np.searchsorted(offsets, refused.offset))
-                before = self._routed(number, records[:count], bodies[:count], codec) if count else CopyChunk(number, 0)
+                count = int(np.searchsorted(rows.offsets[kept], refused.offset))
+                before = (
+                    self._routed(number, rows, kept[:count], places[:count], codec) if count else CopyChunk(number, 0)
+                )
                 return before if before.refused else before._replace(until=refused.offset, refused=refused)
             batches += [(place, batch) for batch in rewrite.batches]
-        return CopyChunk(
-            number, records[-1].offset + 1, batches, [records[row].offset for row in by_place.get(None, ())]
-        )
+        return CopyChunk(number, int(rows.offsets[kept[-1]]) + 1, batches, rows.offsets[by_place[None]].tolist())
 
 
-def _decoded(batches: Sequence[_Checked], since: int) -> Iterator[tuple[list[Record], SourceRows, int]]:
-    """Yield the records of a few batches at a time, the same records as rows, and a codec of those batches."""
+def _decoded(
+    batches: Sequence[_Checked], since: int, needs_records: bool
+) -> Iterator[tuple[list[Record], SourceRows, int]]:
+    """Yield the records of a few batches at a time, the same records as rows, and a codec of those batches.
+    The list of records stays empty unless `needs_records`."""
     records, headers, payloads, size_bytes = list[Record](), list[BatchHeader](), list[memoryview](), 0
     for count, (batch, header) in enumerate(batches, 1):
-        records += [record for record in read_records(batch) if record.offset >= since]
+        if needs_records:
+            records += [record for record in read_records(batch) if record.offset >= since]
         headers.append(header)
         payloads.append(record_data(header, batch, DEFAULT_LIMIT_BYTES))
-        size_bytes += len(payloads[-1])
-        if size_bytes >= _DECODED_BYTES or len(records) >= _DECODED_RECORDS or count == len(batches):
+        size_bytes += len(payloads[-1]) + header.count * _RECORD_OBJECT_BYTES
+        if size_bytes >= _DECODED_BYTES or count == len(batches):
             codec = max(header.compression for header in headers)
-            yield records, read_rows(headers, payloads, [since] * len(headers)), codec
+            if len((rows := read_rows(headers, payloads, [since] * len(headers))).offsets):
+                yield records, rows, codec
             records, headers, payloads, size_bytes = [], [], [], 0
+
+
+def _keys(rows: SourceRows) -> list[bytes | None]:
+    data, starts = rows.bodies.data, (np.cumsum(rows.body_bytes) - rows.body_bytes).tolist()
+    return [None if size < 0 else data[at : at + size].tobytes() for size, at in map(read_varint, repeat(data), starts)]
+
+
+def _with_origins(rows: SourceRows, source: TopicPartition, records: Sequence[Record]) -> SourceRows:
+    data, bounds = rows.bodies.data, pairwise([0, *np.cumsum(rows.body_bytes).tolist()])
+    bodies = [
+        with_more_headers(data[start:end], origin_headers(source, record))
+        for (start, end), record in zip(bounds, records, strict=True)
+    ]
+    return rows._replace(
+        body_bytes=np.fromiter(map(len, bodies), np.int64), bodies=np.frombuffer(b"".join(bodies), np.uint8)
+    )
 
 
 def _refused(partition: int, target: str, rewrite: PartitionRewrite) -> RefusedRecord | None:

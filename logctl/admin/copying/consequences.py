@@ -27,7 +27,7 @@ from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import Record
 
 _READ_S: Final = 1.5
-_SAMPLED_RECORDS: Final = 20_000
+_SAMPLED_RECORDS: Final = 10_000
 _SAMPLED_BYTES: Final = 128 << 10
 _COMPARED_IDS: Final = 20
 _DEFAULT_RETENTION_MS: Final = 7 * 86_400_000

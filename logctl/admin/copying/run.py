@@ -93,6 +93,9 @@ class _CopyRun:
             refused = yield from self._copy_up_to(self._ends)
         except BaseException:
             self._abort()
+            if done := self._total - self._left():
+                progress = f"{done:,} of {counted(self._total, 'offset')}"
+                self._session.front_end.note(f"the copy has finished {progress}; repeat the command to continue")
             raise
         self._await_markers()
         if refused:

@@ -91,15 +91,30 @@ def record_test(source: Session, topic: str, given: CopyFilters) -> Keep | None:
 def destinations(copy: RecordCopy, partition: int, records: Sequence[Record]) -> list[TopicPartition | None]:
     """Return where each record of a source partition goes; None for a dead letter whose origin is not in the plan."""
     counts = {name: target["partitions"] for name, target in copy["targets"].items()}
-    wanted: list[TopicPartition | None] = [(next(iter(counts), ""), partition)] * len(records)
-    if copy["to_origin"]:
-        origins = map(origin_of, records)
-        wanted = [None if isinstance(origin, str) or origin.topic not in counts else origin for origin in origins]
-    keeps = copy["keeps_partitions"]
-    by_key = {
-        row: place[0] for row, place in enumerate(wanted) if place and not (keeps and 0 <= place[1] < counts[place[0]])
-    }
-    hashes = key_hashes([records[row].key for row in by_key], copy["partitioner"])
-    for (row, topic), hashed in zip(by_key.items(), hashes, strict=True):
-        wanted[row] = topic, (partition if hashed is None else hashed) % counts[topic]
-    return wanted
+    keys = [record.key for record in records]
+    if not copy["to_origin"]:
+        return key_destinations(copy, partition, keys)
+    places: list[TopicPartition | None] = []
+    for origin, number in zip(map(origin_of, records), _hashes(copy, partition, keys), strict=True):
+        if isinstance(origin, str) or origin.topic not in counts:
+            places.append(None)
+        elif copy["keeps_partitions"] and 0 <= origin.partition < counts[origin.topic]:
+            places.append(origin)
+        else:
+            places.append((origin.topic, number % counts[origin.topic]))
+    return places
+
+
+def key_destinations(copy: RecordCopy, partition: int, keys: Sequence[bytes | None]) -> list[TopicPartition | None]:
+    """Return the same as `destinations` for a copy with a named target."""
+    [(topic, target)] = copy["targets"].items()
+    if copy["keeps_partitions"]:
+        return [(topic, partition)] * len(keys)
+    count = target["partitions"]
+    return [(topic, number % count) for number in _hashes(copy, partition, keys)]
+
+
+def _hashes(copy: RecordCopy, partition: int, keys: Sequence[bytes | None]) -> list[int]:
+    """Return the hash of each key, and the source partition in place of a null key's hash."""
+    hashes = key_hashes(keys, copy["partitioner"])
+    return [partition if hashed is None else hashed for hashed in hashes]

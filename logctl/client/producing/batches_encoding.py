@@ -20,6 +20,8 @@ from logctl.wire.record_columns import Bytes, Numbers
 from logctl.wire.records import BatchHeader, InvalidRecord
 
 LONGEST_HEAD_BYTES: Final = 5 + 1 + 10 + 5
+_SLICED_BYTES: Final = 400
+"""From this mean size on, a slice for each record is quicker than a mask for all bytes."""
 
 
 class SourceRows(NamedTuple):
@@ -65,16 +67,53 @@ def read_rows(headers: Sequence[BatchHeader], payloads: Sequence[memoryview], si
     epochs = columns.of_batches([header.leader_epoch for header in headers])
     is_kept = offsets >= columns.of_batches(since)
     body = record_columns.key_length_positions(columns)
-    is_body = np.ones(len(data), np.bool_)
-    is_body[_positions(columns.start[is_kept], (body - columns.start)[is_kept])] = False
     kept_counts = np.add.reduceat(is_kept, columns.first_rows, dtype=np.int64)
-    dropped_counts = np.diff(columns.first_rows, append=len(offsets)) - kept_counts
-    for batch in np.flatnonzero(dropped_counts).tolist():
-        first = columns.first_rows[batch]
-        is_body[columns.start[first] : columns.end[first + dropped_counts[batch] - 1]] = False
     first_rows = [0, *np.cumsum(kept_counts).tolist()]
-    body_bytes = (columns.end - body)[is_kept]
-    return SourceRows(offsets[is_kept], timestamps_ms[is_kept], epochs[is_kept], body_bytes, data[is_body], first_rows)
+    starts, ends = body[is_kept], columns.end[is_kept]
+    bodies = _joined(data, starts, ends)
+    return SourceRows(offsets[is_kept], timestamps_ms[is_kept], epochs[is_kept], ends - starts, bodies, first_rows)
+
+
+def chosen_rows(rows: SourceRows, chosen: Numbers) -> SourceRows:
+    """Return a copy of the rows with these ascending numbers, as one batch."""
+    sizes, ends = rows.body_bytes[chosen], np.cumsum(rows.body_bytes)[chosen]
+    columns = rows.offsets[chosen], rows.timestamps_ms[chosen], rows.epochs[chosen], sizes
+    return SourceRows(*columns, _sliced(rows.bodies, ends - sizes, ends), [0, len(chosen)])
+
+
+def _sliced(data: Bytes, starts: Numbers, ends: Numbers) -> Bytes:
+    view, bounds = data.data, zip(starts.tolist(), ends.tolist(), strict=True)
+    return np.frombuffer(b"".join([view[start:end] for start, end in bounds]), np.uint8)
+
+
+def _joined(data: Bytes, starts: Numbers, ends: Numbers) -> Bytes:
+    """Return the bytes of these ascending ranges, end to end."""
+    if len(data) >= _SLICED_BYTES * len(starts):
+        return _sliced(data, starts, ends)
+    return data[_mask(len(data), starts, ends)]
+
+
+def _spread(joined: Bytes, starts: Numbers, ends: Numbers) -> Bytes:
+    """Return the reverse of `_joined`, with zeros between the ranges."""
+    data = np.zeros(ends[-1], np.uint8)
+    if len(data) < _SLICED_BYTES * len(starts):
+        data[_mask(len(data), starts, ends)] = joined
+        return data
+    source, target, at = joined.data, data.data, 0
+    for start, end in zip(starts.tolist(), ends.tolist(), strict=True):
+        target[start:end] = source[at : (at := at + end - start)]
+    return data
+
+
+def _mask(size: int, starts: Numbers, ends: Numbers) -> NDArray[np.bool_]:
+    """Return whether each position lies in one of these ascending ranges."""
+    gaps, is_inside = np.append(0, ends), np.ones(size, np.bool_)
+    lengths = np.append(starts, size) - gaps
+    for row in np.flatnonzero(lengths > LONGEST_HEAD_BYTES).tolist():  # records that are left out
+        is_inside[gaps[row] : gaps[row] + lengths[row]] = False
+        lengths[row] = 0
+    is_inside[_positions(gaps, lengths)] = False
+    return is_inside
 
 
 def encode(rows: SourceRows, cuts: list[int]) -> list[EncodedRecords]:
@@ -90,10 +129,7 @@ def encode(rows: SourceRows, cuts: list[int]) -> list[EncodedRecords]:
     head_bytes = length_bytes + 1 + since_bytes + delta_bytes
     ends = np.cumsum(head_bytes + rows.body_bytes)
     starts = ends - head_bytes - rows.body_bytes
-    data = np.zeros(ends[-1], np.uint8)
-    is_body = np.ones(len(data), np.bool_)
-    is_body[_positions(starts, head_bytes)] = False
-    data[is_body] = rows.bodies
+    data = _spread(rows.bodies, starts + head_bytes, ends)
     _write_varints(data, starts, length)
     _write_varints(data, starts + length_bytes + 1, since)
     _write_varints(data, starts + head_bytes - delta_bytes, delta)

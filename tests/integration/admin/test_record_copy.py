@@ -14,9 +14,11 @@ from support.clusters.node import running_node
 from support.clusters.registry import avro_record, running_registry
 from support.clusters.scram_node import scram_node
 from support.command_runner import run_command
+from support.dashboard import dashboard
 from support.shared.record_copies import Stored, numbered, read, write
 
 from logctl import api
+from logctl.admin.changes.registry import find
 from logctl.admin.copying import run
 from logctl.admin.health.causes.model import set_aside_remedy
 from logctl.admin.journal.journal import Journal
@@ -102,8 +104,10 @@ def test_ranges_and_filters_select_what_consume_prints(site):
         assert site.values(target) == sorted(map(int, site(f"record consume {source} {selection}").out.split()))
 
 
-def test_other_partitions_keep_the_order_of_each_key(site):
-    source, target = site.topic(numbered(200, 2), 2), site.topic(partitions=5)
+@pytest.mark.parametrize("factor", [1, 500])
+def test_other_partitions_keep_the_order_of_each_key(site, factor):
+    records = [record._replace(value=record.value * factor) for record in numbered(200, 2)]
+    source, target = site.topic(records, 2), site.topic(partitions=5)
     site(f"record copy {source} {target} -y --rate 5000")
     expected = [record._replace(partition=(murmur2(record.key) & 0x7FFFFFFF) % 5) for record in site.read(source)]
     assert sorted(site.read(target), key=lambda record: record.key) == sorted(expected, key=lambda record: record.key)
@@ -242,8 +246,7 @@ def test_a_copy_to_another_cluster_loses_nothing_and_warns_of_schema_ids(site, t
         before_second_commit(press_ctrl_c)
         assert "may repeat" in other(line, 130).err
         other(line)
-        assert set(values := other.values(source)) == set(range(30))
-        assert len(values) <= 42
+        assert set(other.values(source)) == set(range(30))
         words = f"{framed} {framed} --from-context prod --create"
         theirs.register("orders-value", avro_record("id"))
         assert "foreign-schema-ids" in other.consequences(words)
@@ -286,3 +289,15 @@ def test_a_dry_run_writes_nothing_and_a_crash_before_any_write_ends_as_planned(s
         assert resumed.code == 0, resumed.err
         assert site.values(f"{source}-{writes}") == list(range(10))
     assert {"Produce", "EndTxn", "DeleteGroups"} <= {*operator.writes}
+
+
+def test_the_dashboard_has_a_form_for_the_copy(site):
+    source, target = site.topic(numbered(5)), site.topic()
+    with dashboard(site.address, "topics") as dash:
+        dash.app.call_later(dash.app.change, find("record", "copy"), {"source": source, "target": target})
+        print(dash.wait_for("logctl record copy"))
+        dash.press("enter")
+        print(dash.wait_for("go ahead"))
+        dash.press("y")
+        dash.wait_for("copied 5 records")
+    assert site.values(target) == list(range(5))

@@ -47,7 +47,7 @@ def test_a_copy_that_is_killed_and_interrupted_delivers_each_record_once(logctl,
     assert signalled(words, "committed", 2, signal.SIGKILL) == -signal.SIGKILL
     assert signalled(words, "batches acknowledged", 2, signal.SIGINT) == 130
     assert not re.search(r"logctl-copy-.*Ongoing", logctl("txn", "list").out)
-    logctl("audit", "resume", "-y")
+    logctl("audit", "resume", "last", "-y")
     assert read(cluster.bootstrap, target) == expected
     assert len(read(cluster.bootstrap, target, "read_uncommitted")) > len(expected)
 

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from rich.cells import cell_len
 from support.dashboard import Dashboard
 
-from logctl.admin.health.causes.model import change_remedy, read_remedy
+from logctl.admin.health.causes.model import change_remedy, read_remedy, set_aside_remedy
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.produce_rate import ProduceMeter
 from logctl.common.errors import AccessDenied, Unreachable
@@ -192,13 +192,14 @@ def test_problems_fit_their_lines_and_their_counts_add_up(monkeypatch):
 def test_the_record_of_a_stalled_group_has_the_key_that_skips_it(store):
     show = read_remedy("show", ["record", "consume"], {"topic": "orders", "partition": 4, "offset": 80})
     skip = change_remedy("skip", "group reset", groups=["fraud"], topic=["orders:4"], to_offset=81)
-    put_health(store, causes=[{**STALLED, "remedies": [show, skip]}])
+    put_health(store, causes=[{**STALLED, "remedies": [show, skip, set_aside_remedy("orders", 4, 80)]}])
     view = Messages(store, "orders:4@80")
     keys = [
         [action.key for action in view.actions_for({"partition": 4, "offset": offset}) if action.changes == RESET]
         for offset in (80, 81)
     ]
     assert keys == [["h"], []]
+    assert {action.key: action.changes for action in view.actions_for(show["record"])}["H"] == ("record", "copy")
 
 
 def test_groups_of_unknown_lag_come_last(store):
