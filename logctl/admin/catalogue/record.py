@@ -147,7 +147,7 @@ def copy(
     to_origin: Annotated[bool, Argument("Send each dead letter back to the topic that its headers name.")] = False,
     create: Annotated[bool, Argument("Create a missing target, with the source's number of partitions.")] = False,
     partitions: Annotated[
-        tuple[str, ...], Argument("Read only this partition. May be repeated.", "N", "--partition", aliases=("-p",))
+        tuple[str, ...], Argument("Read only this partition.", "N", "--partition", aliases=("-p",))
     ] = (),
     start: Annotated[
         str | None,
@@ -187,7 +187,7 @@ def copy(
     headers: Annotated[
         tuple[str, ...],
         Argument(
-            "Copy only records with this header, whose value must match PATTERN if given. May be repeated.",
+            "Copy only records with this header, whose value must match PATTERN if given.",
             "NAME[=PATTERN]",
             "--header",
             aliases=("-H",),

@@ -7,6 +7,7 @@ from typing import Final, TypedDict, cast
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.groups.groups import COPY_GROUP_PREFIX
 from logctl.admin.listings.wording import with_noun
 
 COPY_ACTION: Final = "copy.records"
@@ -64,7 +65,7 @@ def transactional_id_of(copy: RecordCopy) -> str:
 
 
 def progress_group(copy: RecordCopy) -> str:
-    return copy["group"] or NAME_PREFIX + copy["id"]
+    return copy["group"] or COPY_GROUP_PREFIX + copy["id"]
 
 
 def targets_text(copy: RecordCopy) -> str:

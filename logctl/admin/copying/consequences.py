@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.copying.arguments import NAME_PREFIX, RecordCopy, copies_in
+from logctl.admin.copying.arguments import RecordCopy, copies_in
 from logctl.admin.copying.checks import known_settings
 from logctl.admin.copying.source import batch_records, committed_reader, destinations, record_test, source_session
 from logctl.admin.listings.units import duration_text
@@ -68,6 +68,7 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             sample = _Sample(source, copy)
             if copy["source_cluster_id"] != session.cluster.cluster_id:
                 yield from _foreign_schemas(session, source, sample.schemas)
+                session.deadline.renew()
         if not sample.is_whole:
             yield unknown(
                 f"only the first {counted(sample.count, 'record')} were checked for their age, keys and schema ids"
@@ -195,7 +196,7 @@ def _schema_texts(session: Session, schemas: list[int | UUID]) -> dict[int | UUI
 
     if (service := find_service(session, KINDS["registry"])) is None:
         return None
-    registry = SchemaRegistryClient(service, session.deadline.at_most(_READ_S))
+    registry = SchemaRegistryClient(service, Deadline(session.deadline.timeout_s))
     ids = {schema: registry.id_of_guid(str(schema)) if isinstance(schema, UUID) else schema for schema in schemas}
     return {schema: found.text for schema, number in ids.items() if number and (found := registry.schema(number))}
 
@@ -208,11 +209,7 @@ def reader_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         return
     positions = GroupPositions(session, names)
     for name in names:
-        members = {
-            group: count
-            for group, count in positions.members_by_group(name).items()
-            if not group.startswith(NAME_PREFIX)
-        }
+        members = positions.members_by_group(name)
         groups = [f"{group} ({counted(count, 'member')})" for group, count in members.items()]
         message = f"{with_noun('group', groups, 10)} will read the copies in topic {name}, after its present records"
         if groups or not positions.doubt:

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.effect import Effect, StepContext
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.executor import naming_bad_arguments
-from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.operation import Change, Plan, Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import Observe, Resource, SnapshotRequest
+from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copies_in
 from logctl.admin.copying.checks import check_other_guard, check_topics
 from logctl.admin.copying.consequences import reader_consequences, record_consequences
 from logctl.admin.copying.source import source_session
 from logctl.client.admin.configs import Entity
+from logctl.common.errors import OperationFailed
 
 
 def _effects(copy: RecordCopy, context: StepContext) -> Iterator[Effect]:
@@ -52,11 +53,20 @@ def _check_steps(plan: Plan, session: Session, read: Observe) -> Plan:
     return plan
 
 
+def _refuse_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
+    hint = (
+        "move the target's groups past the copies with `logctl group reset`, or delete a target that the copy created"
+    )
+    raise OperationFailed("a copy of records cannot be undone, not even an unfinished copy", hint)
+
+
 COPY_KIND: Final = ResourceKind(
     "copy",
     actions=(copy_records,),
     consequences=(record_consequences, reader_consequences),
     check_steps=_check_steps,
+    check_undo=_refuse_undo,
+    applies_despite_failure=True,
     shown_by="record offsets",
     previews_states=False,
     names_plan=True,

@@ -28,9 +28,8 @@ from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.progress import read_progress
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_test, source_session
-from logctl.admin.journal.cluster_plans import plans_in
+from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.history import FAILED, JournalledPlan
-from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
@@ -97,7 +96,8 @@ class CopyRecords(NamedTuple):
     def _unfinished(self, session: Session) -> tuple[JournalledPlan, RecordCopy] | None:
         """Return this machine's last copy of the same records, if that copy has stopped halfway."""
         digest = self._digest()
-        for record in reversed(plans_in(Journal(), session.cluster.refresh(session.deadline).cluster_id)):
+        session.cluster.refresh(session.deadline)
+        for record in reversed([record for record in cluster_plans(session.cluster) if not record.is_foreign]):
             for number, step in enumerate(record.document["steps"]):
                 if step["action"] == COPY_ACTION and step["arguments"].get("request") == digest:
                     [copy] = copies_in(record.plan())
@@ -110,11 +110,19 @@ class CopyRecords(NamedTuple):
         return {**copy, "rate": self.rate, "keeps_timestamps": self.keeps_timestamps, "repeats_because": reason}
 
     def interrupted(self, session: Session) -> JournalledPlan | None:
-        unfinished = self._unfinished(session)
-        return unfinished[0] if unfinished and self._adjusted(unfinished[1]) == unfinished[1] else None
+        """Return the unfinished copy's plan, with this command's options such as --rate."""
+        if not (unfinished := self._unfinished(session)):
+            return None
+        record, copy = unfinished
+        if self._adjusted(copy) != copy:
+            plan, adjusted = record.plan(), _copy_plan(self._adjusted(copy), None, ())
+            steps = (*plan.steps[:-1], adjusted.steps[0]._replace(about=plan.steps[-1].about))
+            warnings = tuple(dict.fromkeys((*plan.warnings, *adjusted.warnings)))
+            record.document = plan._replace(steps=steps, summary=adjusted.summary, warnings=warnings).document()
+        return record
 
     def resolve(self, session: Session) -> Operation:
-        """Plan the copy. With other options such as --rate, an unfinished copy continues in a new plan."""
+        """Plan the copy. In a new run of a playbook, an unfinished copy continues in a new plan."""
         with source_session(session, self.source_cluster) as source:
             if (unfinished := self._unfinished(session)) and read_progress(unfinished[1]):
                 record, copy = unfinished
@@ -199,7 +207,8 @@ class CopyRecords(NamedTuple):
         create = CreateTopic(
             self.target, len(topic.partitions), None if self.source_cluster else factor or None, configs
         )
-        return create.plan(Snapshot())
+        plan = create.plan(Snapshot())
+        return plan._replace(steps=tuple(step._replace(undo=None) for step in plan.steps))
 
     def _arguments(
         self, session: Session, source: Session, topic: Topic, spans: list[list[int]], names: Sequence[str]

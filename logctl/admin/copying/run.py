@@ -40,7 +40,7 @@ from logctl.client.admin.offsets import alter_offsets, stable_offsets
 from logctl.client.admin.transactions import describe_transactions
 from logctl.client.consuming.span_reader import Notice, Portion, PositionMoved
 from logctl.client.coordinators import Coordinators, GroupMetadata
-from logctl.client.deadline import Deadline, now_ms, wait_until
+from logctl.client.deadline import Deadline, now_ms, wait_for, wait_until
 from logctl.client.producing.producer import ProduceOptions
 from logctl.client.producing.rate_limit import RateLimit
 from logctl.client.producing.transaction_errors import TransactionAbortable
@@ -50,7 +50,7 @@ from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.common.system import shell_words
 
 _COMMIT_S: Final = 0.5
-_ABORT_S: Final = 5.0
+_ABORT_S: Final = 15.0
 _REPEATS_HINT: Final = "add --allow-repeats to copy without transactions"
 
 
@@ -82,6 +82,7 @@ class _CopyRun:
 
     def events(self) -> RunningAction:
         copy = self._copy
+        self._await_targets()
         self._progress.target_ids = check_topics(self._session, self._source, copy)
         if copy["group"]:
             check_group(self._source, copy["group"])
@@ -107,6 +108,18 @@ class _CopyRun:
 
     def _left(self) -> int:
         return sum(max(0, end - self._committed[number]) for number, end in self._ends.items())
+
+    def _await_targets(self) -> None:
+        """Read the targets' metadata, which a broker has only a moment after their creation."""
+
+        def are_known() -> bool:
+            return all(
+                topic.partitions
+                for topic in self._session.cluster.refresh(self._deadline, self._copy["targets"]).topics
+            )
+
+        self._deadline.renew()
+        wait_for(are_known, f"the cluster did not list {targets_text(self._copy)}", self._deadline)
 
     def _producer(self, cluster: Cluster) -> TransactionalProducer:
         options = ProduceOptions(timeout_s=self._session.timeout_s)
@@ -145,8 +158,7 @@ class _CopyRun:
 
     def _copy_up_to(self, ends: dict[int, int]) -> Generator[Event, None, RefusedRecord | None]:
         """Copy up to these offsets, or up to a refused record, which is returned."""
-        self._deadline.renew()
-        self._session.cluster.refresh(self._deadline, self._copy["targets"])
+        self._await_targets()
         writer, rate = (
             CopyWriter(self._session.cluster, self._transaction, self._deadline),
             RateLimit(self._copy["rate"]),
@@ -169,11 +181,10 @@ class _CopyRun:
         is_committed = self._commit(writer)
         refuse_cancelled(self._session)
         refused = min(writer.refused, key=lambda record: record[:2], default=None)
-        if refused and not is_committed:
-            assert self._transaction
-            self._transaction.abort()
+        if refused and (not is_committed or self._committed[refused.partition] < refused.offset):
             self._reached, self._unrouted, self._expired = {}, [], []
-        if refused and self._committed[refused.partition] < refused.offset:
+            self._fence()
+            self._read_positions()
             return (yield from self._copy_up_to({refused.partition: refused.offset})) or refused
         return refused
 

@@ -188,7 +188,8 @@ def _restorable(change: Change) -> Change:
 def _may_have_effect(step: Step, record: StepRecord) -> bool:
     """Return whether the step may have changed something. The steps of some kinds can take effect and still fail."""
     if record.state == FAILED:
-        return kind_of_action(step.action).applies_despite_failure and step.undo is not None
+        kind = kind_of_action(step.action)
+        return kind.applies_despite_failure and bool(step.undo or kind.check_undo)
     return record.state != "not begun"
 
 

@@ -54,7 +54,7 @@ def new_producer(cluster: Cluster, deadline: Deadline) -> tuple[int, int]:
         if not code:
             return identity
         if deadline.expired or not errors.describe(code).retriable:
-            raise refusal("cannot get a producer id for the restore", code)
+            raise refusal("cannot get a producer id", code)
         backoff.pause(deadline)
 
 

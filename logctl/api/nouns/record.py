@@ -76,7 +76,7 @@ class RecordCommands(Commands):
             target: The topic to write; omit it with --to-origin.
             to_origin: Send each dead letter back to the topic that its headers name.
             create: Create a missing target, with the source's number of partitions.
-            partition: Read only this partition. May be repeated.
+            partition: Read only this partition.
             from_: Start at an offset, a time such as '10m ago', or -N for each partition's last N records.
             to: Stop before this offset or time.
             offsets: Read only these offset ranges, without END: 0:100-200,3:0-50.
@@ -85,7 +85,7 @@ class RecordCommands(Commands):
             key: Copy only records whose key matches this shell pattern.
             key_regex: Copy only records whose key contains a match of this regular expression.
             grep: Copy only records whose value contains a match of this regular expression.
-            header: Copy only records with this header, whose value must match PATTERN if given. May be repeated.
+            header: Copy only records with this header, whose value must match PATTERN if given.
             search: Copy only the records that `record consume --search` finds.
             tombstones: Copy only records whose value is null.
             invert: Invert the record filters.

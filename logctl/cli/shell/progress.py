@@ -71,9 +71,9 @@ class Account(ChangeAccount):
             how_far = progress_text(self._under_way)
             output.note(f"step '{self._sentence}' keeps running in the cluster after the interruption: {how_far}")
         _list("changes accepted by the cluster, but not verified before the command was interrupted", sent)
-        is_restore = any(resource.kind == "records" for resource in self._step_resources)  # makes many requests
-        if is_restore or self._under_way is not None:
-            heading = "begun, but not finished" if is_restore else "in the unfinished step"
+        has_many_requests = any(resource.kind in ("records", "copy") for resource in self._step_resources)
+        if has_many_requests or self._under_way is not None:
+            heading = "begun, but not finished" if has_many_requests else "in the unfinished step"
             _list(heading, [resource for resource in rest if resource in self._step_resources])
             rest = [resource for resource in rest if resource not in self._step_resources]
         _list("not changed by the interrupted command, or outcome unknown (request not answered yet)", rest)

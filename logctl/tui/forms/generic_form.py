@@ -64,6 +64,7 @@ _LABELS: Final = {
 _NAMES_BY_VALUE: Final = {
     "TOPIC": "topic", "SOURCE": "topic", "GROUP": "group", "FROM": "group", "TO": "group", "BROKER": "broker",
     "NODE": "node", "SETTING": "setting", "User": "principal", "PRINCIPAL": "principal", "USER": "user",
+    "TARGET": "topic",
     "OPERATION": "operation", "LIMIT": "limit", "GATE": "gate", "APPLICATION": "group", "SUBJECT": "subject",
 }  # fmt: skip
 """By the first word of an argument's placeholder."""

@@ -24,6 +24,8 @@ from logctl.admin.health.causes.model import set_aside_remedy
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.privacy import published
 from logctl.client.deadline import now_ms
+from logctl.client.producing import transactions
+from logctl.client.producing.transaction_requests import VERSION_1
 from logctl.common.errors import LogctlError
 
 NUMBERS = itertools.count()
@@ -137,10 +139,13 @@ def test_an_interrupted_copy_continues_at_another_rate_and_reports_deleted_recor
     source, target = site.topic(numbered(30)), site.topic()
     before_second_commit(press_ctrl_c)
     site(f"record copy {source} {target} --rate 40 -y", 130)
+    site("audit undo last -y", 1)
+    assert "logctl-copy-" not in site("group lag --summary").out
     site(f"topic trim {source} --before-offset 15 -y")
     [remains] = site(f"record copy {source} {target} -y -o json", 4).json["remaining"]
     assert remains["fields"]["offsets"] == 5
     assert site.values(target) == [*range(10), *range(15, 30)]
+    assert "interrupted" not in site("audit list").out
 
 
 def test_a_copy_begins_anew_for_a_target_that_was_deleted(site, before_second_commit):
@@ -158,10 +163,21 @@ def test_a_large_record_stops_the_copy_until_the_target_allows_it(site, partitio
     source, target = site.topic(records, config="max.message.bytes=4MiB"), site.topic(partitions=partitions)
     line = f"record copy {source} {target} -y"
     assert "offset 5" in site(line, 1).err
+    site("audit undo last -y", 1)
     site(f"config set --topic {target} max.message.bytes=4MiB -y")
     site(line)
     copies = read(site.address, target, "read_uncommitted")
     assert sorted(record.value for record in copies) == sorted(record.value for record in records)
+
+
+def test_refusals_in_several_partitions_with_the_older_transaction_protocol(site, monkeypatch):
+    monkeypatch.setattr(transactions, "protocol_of", lambda *_: VERSION_1)
+    monkeypatch.setattr(run, "_COMMIT_S", 0)
+    records = [record._replace(timestamp=int(row in (90, 121, 150))) for row, record in enumerate(numbered(200, 3))]
+    source, target = site.topic(records, 3), site.topic((), 2, "message.timestamp.before.max.ms=1d")
+    site(line := f"record copy {source} {target} --rate 400 -y", 1)
+    site(f"{line} --timestamps now")
+    assert site.values(target) == list(range(200))
 
 
 def letter(value, prefix, topic, partition=b"1", earlier=()):
@@ -294,10 +310,11 @@ def test_a_dry_run_writes_nothing_and_a_crash_before_any_write_ends_as_planned(s
 def test_the_dashboard_has_a_form_for_the_copy(site):
     source, target = site.topic(numbered(5)), site.topic()
     with dashboard(site.address, "topics") as dash:
+        dash.wait_for("topic-")
         dash.app.call_later(dash.app.change, find("record", "copy"), {"source": source, "target": target})
-        print(dash.wait_for("logctl record copy"))
+        dash.wait_for("logctl record copy")
         dash.press("enter")
-        print(dash.wait_for("go ahead"))
+        dash.wait_for("go ahead")
         dash.press("y")
         dash.wait_for("copied 5 records")
     assert site.values(target) == list(range(5))

@@ -35,7 +35,6 @@ def test_a_copy_has_the_committed_records_unchanged(logctl, cluster, topic, fres
     settles(lambda: len(read(cluster.bootstrap, source)), 54)
     assert "open transaction" in logctl("record", "copy", source, target, "--create").err
     assert read(cluster.bootstrap, target) == read(cluster.bootstrap, source)
-    assert "logctl-copy-" not in logctl("group", "list").out
     producer.abort_transaction(60)
 
 

@@ -93,7 +93,7 @@ def test_a_typed_secret_is_accepted_and_stays_out_of_the_command():
 @pytest.mark.parametrize("change", list(changes()), ids=lambda change: change.name)
 def test_no_form_drops_an_argument(change):
     for field in change.fields:
-        samples = {bool: True, int: 7, tuple: ["7"], dict: {"producer_byte_rate": "7"}}
+        samples = {bool: True, int: 7, float: 7.5, tuple: ["7"], dict: {"producer_byte_rate": "7"}}
         given = {**change.example, field.name: field.choices[-1] if field.choices else samples.get(field.type, "env:7")}
         opened = form_of(change, given)
         task, arguments = opened.request(opened.initial)
