@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.acls.rules import lacks_operation
 from logctl.admin.changes.effect import Effect
 from logctl.admin.changes.guard import rules_refusal
-from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import NAME_PREFIX, RecordCopy, progress_group, transactional_id_of
@@ -112,7 +112,7 @@ def check_other_guard(source: Session, group: str) -> None:
     title = f"commit offsets for group {group} in the source's cluster"
     if source.guard == "read-only":
         raise Declined(f"cannot {title}: context {source.context} is read-only", "omit --group")
-    plan = Plan(title, steps=(Step("group.read", title, {"group": group}),), cluster_id=source.cluster.cluster_id)
+    plan = Plan(title, cluster_id=source.cluster.cluster_id)
     effects = [Effect(resource=Resource("group", group))]
     if refusal := rules_refusal(plan, rules_check(source, plan, lambda rules: broken_protections(rules, effects))):
         raise Declined(refusal.sentence, refusal.hint)

@@ -28,8 +28,9 @@ from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.progress import read_progress
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_test, source_session
-from logctl.admin.journal.cluster_plans import cluster_plans
+from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
+from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
@@ -96,8 +97,8 @@ class CopyRecords(NamedTuple):
     def _unfinished(self, session: Session) -> tuple[JournalledPlan, RecordCopy] | None:
         """Return this machine's last copy of the same records, if that copy has stopped halfway."""
         digest = self._digest()
-        session.cluster.refresh(session.deadline)
-        for record in reversed([record for record in cluster_plans(session.cluster) if not record.is_foreign]):
+        # Not the shared journal, which closes a plan that has failed at a refused record.
+        for record in reversed(plans_in(Journal(), session.cluster.refresh(session.deadline).cluster_id)):
             for number, step in enumerate(record.document["steps"]):
                 if step["action"] == COPY_ACTION and step["arguments"].get("request") == digest:
                     [copy] = copies_in(record.plan())

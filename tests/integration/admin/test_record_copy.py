@@ -318,3 +318,14 @@ def test_the_dashboard_has_a_form_for_the_copy(site):
         dash.press("y")
         dash.wait_for("copied 5 records")
     assert site.values(target) == list(range(5))
+
+
+def test_a_failed_copy_continues_on_a_cluster_with_a_shared_journal(site, tmp_path):
+    with running_node(tmp_path, OUR_SETTINGS) as node:
+        shared = Site(node.address)
+        source = shared.topic([*numbered(3), Stored(0, None, b"3".zfill(900))])
+        target = shared.topic(config="max.message.bytes=500")
+        shared("audit share -y")
+        for _ in range(2):
+            shared(f"record copy {source} {target} -y", 1)
+        assert shared.values(target) == [0, 1, 2]
