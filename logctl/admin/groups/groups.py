@@ -41,7 +41,7 @@ class GroupSelection(NamedTuple):
     kinds: tuple[str, ...] = ()
 
     def includes(self, group: GroupOverview) -> bool:
-        """Return whether a listed group is meant. The groups of changes and playbooks are meant only by their prefix."""
+        """Return whether a listed group is meant. Groups of changes and playbooks are meant only by their prefix."""
         locks = LEASE_PREFIX, PLAYBOOK_LOCK_GROUP, COPY_GROUP_PREFIX
         if group.name.startswith(locks) and not any(name.startswith(locks) for name in self.names):
             return False
