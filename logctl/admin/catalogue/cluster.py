@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from enum import StrEnum
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.health.causes.listing import HEALTH, Health, cause_summary, folded, health_item, repeats_finding
+from logctl.admin.health.causes.listing import HEALTH, Health, cause_summary, health_item, repeats_finding
 from logctl.admin.health.causes.model import SERVICE_KINDS, Cause
-from logctl.admin.listings.listing import ReadOutcome, View
+from logctl.admin.listings.listing import View
 from logctl.admin.nodes.cluster_listing import (
     API_VERSIONS,
     CAPABILITIES,
@@ -29,14 +30,11 @@ from logctl.admin.nodes.cluster_listing import (
 from logctl.admin.nodes.listing import ids_text
 from logctl.admin.quotas.client_listing import CLIENTS, ListedClient
 from logctl.client.names import is_internal
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
-    from logctl.admin.health.causes.evidence import Evidence
-    from logctl.admin.health.causes.services import HealthWithServices
-    from logctl.admin.health.monitor import HealthReport
     from logctl.admin.nodes.cluster_view import ClusterView
 
 Levels = Annotated[
@@ -98,10 +96,6 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
         "voters": sorted(node.node_id for node in quorum.voters) if quorum else [],
         "possible_voters": sorted(possible_voters),
     }
-
-
-_CAUSES_S = 5.0
-"""The time for reading the groups after a wait has used up the timeout."""
 
 
 @read(
@@ -179,6 +173,10 @@ def _known_causes(item: Health) -> list[KnownCauseFacts]:
     ]
 
 
+class FailLevel(StrEnum):
+    WARNING = "warning"
+
+
 @read(
     HEALTH,
     example="--wait --timeout 2m",
@@ -205,6 +203,9 @@ def health(
     transaction_age: Annotated[
         str, Argument("Report transactions that block read_committed consumers and are at least this old.", "DURATION")
     ] = "5m",
+    fail_on: Annotated[
+        FailLevel | None, Argument("Also exit with code 1 for any problem that is not muted, such as a stalled group.")
+    ] = None,
 ) -> Poll:
     """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves, transactions.
 
@@ -213,84 +214,24 @@ def health(
 
     Details:
     Use --watch to estimate when a volume will be full, or to find stalls without reading __consumer_offsets. Stalled
-    groups and uneven brokers are reported, but do not make the cluster unhealthy. The checks `registry` and `connect`
-    run if the cluster has such a service, `sql` if it has SQL definitions, `mirror` if it is the target of a mirror,
-    and `tier` if it has tiered storage.
+    groups and uneven brokers are reported, but change the exit code only with --fail-on. The checks `registry` and
+    `connect` run if the cluster has such a service, `sql` if it has SQL definitions, `mirror` if it is the target of a
+    mirror, and `tier` if it has tiered storage.
 
     Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check that
     you named or the consumer groups could not be read. With --wait, exits with 6 if the cluster does not become healthy
     in time.
     """
-    from logctl.admin.health.causes.monitor import CauseMonitor
-    from logctl.admin.health.causes.remedy_flags import with_target_flags
-    from logctl.admin.health.causes.services import HealthWithServices
+    from logctl.admin.health.causes.rounds import HealthRounds
     from logctl.admin.health.findings import HealthThresholds
-    from logctl.client.deadline import Deadline
-    from logctl.client.reading import one_reading
-    from logctl.common.collector import collector_paused
     from logctl.common.durations import parse_duration_s
 
     if not 0 < full <= 100:
         raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
+    if fail_on and session.watched:
+        raise UsageError("--fail-on sets the exit code of a single run", "leave out --watch or --fail-on")
     limits = HealthThresholds(full_share=full / 100, transaction_ms=round(parse_duration_s(transaction_age) * 1000))
-    monitor = HealthWithServices(checks, limits)
-    cause_monitor = CauseMonitor(monitor.broker_checks, limits)
-
-    def look(now: Session) -> View:
-        repeats = wait or now.watched
-        with collector_paused(unless=repeats), one_reading(now.cluster, unless=repeats):
-            report = _until_healthy(monitor, now) if wait else monitor.look(now)
-            is_short_of_time = wait and now.deadline.left_s < _CAUSES_S and not now.deadline.cancelled
-            causes = cause_monitor.causes(now.until(Deadline(_CAUSES_S)) if is_short_of_time else now, report)
-        is_ok = _is_settled(report) if wait else report.verdict == "healthy"
-        outcome: ReadOutcome = "ok" if is_ok else "pending" if wait else "failed"
-        item = health_item(report, monitor.checks, with_target_flags(causes, now.target))
-        denied = {found.check: found.obstacle for found in report.findings if found.missing_right and found.obstacle}
-        unread = _unread(report, cause_monitor.evidence)
-        errors = (denied if checks else {} if wait else unread) if outcome == "ok" else {}
-        view = HEALTH.view([item], errors, cluster_id=report.view.cluster_id)._replace(reported_errors=unread)
-        shown = view if checks else folded(view, report.findings)
-        return shown._replace(outcome=outcome, observed=cause_monitor.evidence)
-
-    return look
-
-
-def _unread(report: HealthReport, evidence: Evidence | None) -> dict[str, LogctlError]:
-    """Return the checks and the data that could not be read for another reason than a missing right."""
-    checks = {finding.check: finding.obstacle for finding in report.findings if finding.serious and finding.obstacle}
-    others = evidence.unread.items() if evidence else ()
-    return checks | {name: error for name, error in others if not isinstance(error, AccessDenied)}
-
-
-def _is_settled(report: HealthReport) -> bool:
-    """Return whether the cluster is healthy and none of its services is still starting."""
-    from logctl.admin.health.causes.services import ServiceCode
-
-    return report.verdict == "healthy" and all(finding.code is not ServiceCode.STARTING for finding in report.findings)
-
-
-def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthReport:
-    """Repeat the checks until the cluster is healthy or time is up, also while the cluster is unreachable."""
-    from logctl.admin.nodes.cluster_view import was_cut_short
-    from logctl.client.deadline import Backoff
-
-    backoff = Backoff()
-    report: HealthReport | None = None
-    with session.front_end.progress() as show:
-        while True:
-            try:
-                newest = monitor.look(session)
-                is_conclusive = report is None or not was_cut_short(newest.view, report.view, session.deadline)
-                if is_conclusive or newest.verdict == "healthy":
-                    report = newest
-            except (Unreachable, DeadlineExceeded):
-                if report is None and session.deadline.expired:
-                    raise
-            if report is not None and (_is_settled(report) or session.deadline.expired):
-                return report
-            awaited = f"health problems to clear ({len(report.findings)} found)" if report else "the cluster to respond"
-            show(f"waiting for {awaited}, {session.deadline.left_s:.0f} s left")
-            backoff.pause(session.deadline)
+    return HealthRounds(checks, limits, waits=wait, fails_on_warning=fail_on is not None).look
 
 
 def _clients_caveat(entries: list[ListedClient]) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.health.causes.merging import split_retired, with_groups_merged, without_repeats
-from logctl.admin.health.causes.model import Cause, is_unchecked
+from logctl.admin.health.causes.model import Cause, is_unchecked, needs_attention
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
@@ -75,6 +75,7 @@ HEALTH = Listing(
             plain("CHECKS", "checks"),
             plain("MUTED", "muted"),
         ),
+        terminal_headline=lambda item: _health_headline(item, on_terminal=True),
     ),
     OfCluster,
 )
@@ -154,8 +155,8 @@ def _dated(cause: Cause) -> Cause:
     return {**cause, "detail": f"{cause['detail']}; since {since}"}
 
 
-def _health_headline(item: Mapping[str, Any]) -> str:
-    lines = [_verdict_line(item)]
+def _health_headline(item: Mapping[str, Any], *, on_terminal: bool = False) -> str:
+    lines = [_verdict_line(item, on_terminal=on_terminal)]
     causes, retired = _shown_causes(item)
     lines += (line for cause in causes for line in _cause_lines(cause))
     lines += (line for note in retired for line in ("", f"info: {note}"))
@@ -171,7 +172,7 @@ def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
         first, *others = (finding for finding in findings if finding["check"] == check)
         subject = "" if first["subject"] == "cluster" else f"{subject_text(first['subject'])}: "
         notes.append(subject + first["sentence"] + (f" (and {len(others):,} similar)" if others else ""))
-    lines = [_verdict_line(item), *(f"note: {note}" for note in notes[:_NOTES_SHOWN])]
+    lines = [_verdict_line(item, on_terminal=True), *(f"note: {note}" for note in notes[:_NOTES_SHOWN])]
     if notes:
         hidden = len(notes) - _NOTES_SHOWN
         lines.append("add -o wide for details" + (f" and {counted(hidden, 'more note')}" if hidden > 0 else ""))
@@ -179,19 +180,18 @@ def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
     return "".join(neutral(line) + "\n" for line in lines)
 
 
-def _verdict_line(item: Mapping[str, Any]) -> str:
+def _verdict_line(item: Mapping[str, Any], *, on_terminal: bool) -> str:
+    """Return the first line. Scripts read the verdict from a piped line, so that line names no other severity."""
     size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
     muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
+    figures = f"{size}, {counted(len(item['checks']), 'check')}{muted}"
     has_gaps = item["verdict"] == "healthy" and any(map(is_unchecked, item["causes"]))
     status = "partly unchecked" if has_gaps else item["verdict"]
-    checks = counted(len(item["checks"]), "check")
-    return f"cluster {item['name']} is {status}: {size}, {checks}{muted}{_attention_text(item['causes'])}"
-
-
-def _attention_text(causes: Sequence[Cause]) -> str:
-    """Count the causes that are neither notes nor muted. Names no severity, which scripts would take for a verdict."""
-    count = sum(cause["severity"] != "info" and not cause["muted_until_ms"] for cause in causes)
-    return f"; {counted(count, 'problem')} {'needs' if count == 1 else 'need'} attention" if count else ""
+    count = sum(map(needs_attention, item["causes"]))
+    if count and on_terminal and status == "healthy":
+        return f"cluster {item['name']} needs attention: {figures}; {counted(count, 'problem')}"
+    attention = f"; {counted(count, 'problem')} {'needs' if count == 1 else 'need'} attention" if count else ""
+    return f"cluster {item['name']} is {status}: {figures}{attention}"
 
 
 def _cause_lines(cause: Cause) -> Iterator[str]:

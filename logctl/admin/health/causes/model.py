@@ -137,6 +137,11 @@ def is_unchecked(cause: Mapping[str, Any]) -> bool:
     return bool(cause.get("unchecked_since_ms"))
 
 
+def needs_attention(cause: Cause) -> bool:
+    """Return whether the cause is neither a note nor muted."""
+    return cause["severity"] != "info" and not cause["muted_until_ms"]
+
+
 def change_remedy(label: str, change: str, **arguments: Any) -> Remedy:
     """A remedy that makes a registered change, such as 'node start'."""
     from logctl.admin.changes.registry import find

@@ -1,6 +1,6 @@
 """Mutes: causes that the operator has set aside for a time.
 
-A mute changes only how a cause is shown: verdicts, exit codes and the gates of changes ignore it.
+A mute applies to the output, to --fail-on and to notifications. Verdicts and the gates of changes ignore mutes.
 """
 
 from __future__ import annotations
