@@ -55,6 +55,7 @@ nav:
           - guides/remote.md
           - guides/containers.md
           - guides/security.md
+          - guides/notifications.md
           - guides/monitoring.md
           - guides/power-cut.md
           - guides/quorum-recovery.md
@@ -88,6 +89,7 @@ nav:
           - reference/journal.md
           - reference/dashboard.md
           - reference/health.md
+          - reference/notifications.md
           - reference/lag.md
           - reference/record-copy.md
           - reference/reassignment.md

@@ -179,7 +179,7 @@ class FailLevel(StrEnum):
 
 @read(
     HEALTH,
-    example="--wait --timeout 2m",
+    example="--wait --timeout 2m\n--watch 30s --notify env:CHAT_URL",
     watch=Repeat(),
     fact=[
         SnapshotFact("health", HealthFacts, None, _health_facts),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
@@ -30,6 +30,7 @@ class ClusterCommands(Commands):
         wait: bool = False,
         full: int = 85,
         transaction_age: Duration = "5m",
+        fail_on: Literal["warning"] | None = None,
     ) -> Rows[rows.Health]:
         """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves,
         transactions.
@@ -42,6 +43,7 @@ class ClusterCommands(Commands):
             full: Disk usage in percent at which a volume counts as nearly full. From 85 up, a volume with ample room
                 for the cluster's data is only noted.
             transaction_age: Report transactions that block read_committed consumers and are at least this old.
+            fail_on: Also exit with code 1 for any problem that is not muted, such as a stalled group.
         """
         return self._read("cluster health", locals())
 

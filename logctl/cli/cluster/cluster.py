@@ -1,4 +1,4 @@
-"""logctl cluster: the catalogue's commands, mutes, and a flag of kafka-features."""
+"""logctl cluster: the catalogue's commands, mutes, notifications, and a flag of kafka-features."""
 
 from __future__ import annotations
 
@@ -7,12 +7,14 @@ from typing import Annotated, Any
 import typer
 
 from logctl.cli.cluster.mutes import mute_command, mutes_command, unmute_command
+from logctl.cli.cluster.notify import NOTIFYING
 from logctl.cli.shell.registered import add_noun
 
 
 def register(app: typer.Typer) -> None:
     """Add `logctl cluster`."""
-    group = add_noun(app, "cluster", {"feature-upgrade": metadata_flag, "feature-downgrade": metadata_flag})
+    shell_flags = {"feature-upgrade": metadata_flag, "feature-downgrade": metadata_flag}
+    group = add_noun(app, "cluster", shell_flags, read_modes={"health": NOTIFYING})
     for verb, command in (("mute", mute_command), ("unmute", unmute_command), ("mutes", mutes_command)):
         group.command(verb)(command)
 

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
     from logctl.admin.catalogue.read_registry import Poll, Repeat
     from logctl.admin.changes.operation import Operation, Unresolved
-    from logctl.admin.contexts.session import ClusterTarget
+    from logctl.admin.contexts.session import ClusterTarget, Session
     from logctl.cli.shell.change_flags import ChangeFlags
 
 Command = Callable[..., Any]
@@ -133,11 +133,22 @@ def reading(listing: Listing, *, streams: bool = False) -> Callable[[Callable[..
     return lambda command: _listing(listing, command, lambda session, **own: partial(command, **own), flags)
 
 
-def polling(command: Callable[..., Poll], listing: Listing, watch: Repeat | None) -> Command:
+class ReadMode(NamedTuple):
+    """Flags that only the shell adds to a read with --watch. If any of them is given, `run` takes over the command:
+    (session, the function that reads a round, all arguments by name, layout) -> exit code."""
+
+    flags: Flags
+    run: Callable[[Session, Poll, dict[str, Any], Layout], int]
+
+
+def polling(
+    command: Callable[..., Poll], listing: Listing, watch: Repeat | None, mode: ReadMode | None = None
+) -> Command:
     """Build the command of a registered read: (session, ...) -> the function that reads each round."""
     if watch is None:
         return _listing(listing, command, command, _READING)
-    return _listing(listing, command, command, {**_READING, "watch": (options.Watch, watch.interval)}, watch.until)
+    flags = {**(mode.flags if mode else {}), **_READING, "watch": (options.Watch, watch.interval)}
+    return _listing(listing, command, command, flags, watch.until, mode)
 
 
 def _listing(
@@ -146,6 +157,7 @@ def _listing(
     begin: Callable[..., Poll],
     flags: Flags,
     until: Callable[[View], bool] = lambda view: False,
+    mode: ReadMode | None = None,
 ) -> Command:
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
         if common["schema"]:
@@ -157,6 +169,8 @@ def _listing(
         layout = _layout(common)
         with connected(target_of(common), common["timeout"]) as session:
             session = session._replace(shows_details=output.shows_details(layout))
+            if mode and any(common[name] for name in mode.flags):
+                return mode.run(session, begin(session, **own), common | own, layout)
             if common.get("watch"):
                 from logctl.cli.shell.watch import watch
 

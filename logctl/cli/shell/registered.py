@@ -24,7 +24,7 @@ from typer.models import CommandInfo
 from logctl.admin.catalogue.read_registry import Poll, RegisteredRead, with_cluster_id
 from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entries_of, find, module_of
 from logctl.admin.listings.listing import Listing, View
-from logctl.cli.shell.command import Command, changing, polling
+from logctl.cli.shell.command import Command, ReadMode, changing, polling
 from logctl.cli.shell.exits import Exit
 from logctl.common.errors import UsageError
 
@@ -49,22 +49,23 @@ def add_noun(
     noun: str,
     shell_flags: Mapping[str, ShellFlags] = MappingProxyType({}),
     subgroups: Mapping[str, str] = MappingProxyType({}),
+    read_modes: Mapping[str, ReadMode] = MappingProxyType({}),
 ) -> typer.Typer:
     """Add a noun with its reads and changes; its help is the docstring of its catalogue module. `subgroups`: the help
-    of each first word of verbs that have two."""
+    of each first word of verbs that have two. `read_modes`: by verb."""
     group = typer.Typer(no_args_is_help=True, help=module_of(noun).__doc__)
     for name, text in subgroups.items():
         group.add_typer(typer.Typer(no_args_is_help=True, help=text), name=name)
-    add_reads(group, noun)
+    add_reads(group, noun, read_modes)
     add_changes(group, noun, shell_flags)
     app.add_typer(group, name=noun)
     return group
 
 
-def add_reads(app: typer.Typer, noun: str) -> None:
+def add_reads(app: typer.Typer, noun: str, modes: Mapping[str, ReadMode] = MappingProxyType({})) -> None:
     """Add the command of every read of the noun."""
     for read in entries_of(noun, RegisteredRead).values():
-        _add(app, read, partial(_read_command, read))
+        _add(app, read, partial(_read_command, read, modes.get(read.verb)))
 
 
 def add_changes(
@@ -104,13 +105,13 @@ def _subgroup(app: typer.Typer, name: str) -> typer.Typer:
     return subgroup
 
 
-def _read_command(read: RegisteredRead) -> Command:
+def _read_command(read: RegisteredRead, mode: ReadMode | None) -> Command:
     def begin(session: Session, **given: Any) -> Poll:
         poll = read.poller({field.name: _value(field, given) for field in read.fields})
         return lambda renewed: _completed(poll(renewed), read.listing, renewed)
 
     _describe(begin, read, [f"{read.command} {words}".rstrip() for words in read.example.splitlines() or [""]])
-    return polling(begin, read.listing, read.watch)
+    return polling(begin, read.listing, read.watch, mode)
 
 
 def _completed(view: View, listing: Listing, session: Session) -> View:

@@ -12,9 +12,11 @@ from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.fixtures.cli import CommandResult, run_in_process
 
 from logctl.admin.health.causes.listing import HEALTH, folded, health_item
+from logctl.admin.health.causes.model import cause as new_cause
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.nodes.cluster_view import ClusterView, was_cut_short
+from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Unreachable
 from logctl.wire import errors
@@ -24,6 +26,8 @@ from logctl.wire.messages.describe_quorum import (
     DescribeQuorumResponseTopicData,
 )
 from logctl.wire.messages.list_groups import ListGroupsResponse
+
+STALLED = new_cause("group-stalled", "warning", "group fraud", "Group fraud is stalled", "")
 
 
 @pytest.fixture
@@ -176,6 +180,23 @@ def test_a_healthy_cluster_takes_a_few_lines_on_a_terminal() -> None:
         "note: broker 2: a remark (and 5 similar)",
         "add -o wide for details and 2 more notes",
     ]
+
+
+@pytest.mark.parametrize("form", [Format.TABLE, Format.WIDE])
+def test_a_terminal_shows_one_state(monkeypatch, form) -> None:
+    item = health_item(HealthReport(ClusterView("id", 1, {}), []), [], [STALLED])
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    text = laid_out(folded(HEALTH.view([item]), []), Layout(form, True))
+    assert text.startswith("cluster id needs attention: 0 brokers, 0 topics, 0 checks; 1 problem\n")
+
+
+@pytest.mark.parametrize(("fields", "code"), [({}, 1), ({"muted_until_ms": 1}, 0), ({"severity": "info"}, 0)])
+def test_a_problem_sets_the_exit_code_only_on_request(scripted: ScriptedCluster, monkeypatch, fields, code) -> None:
+    monkeypatch.setattr("logctl.admin.health.causes.monitor.causes_of", lambda evidence: [STALLED | fields])
+    health = "cluster", "health", "offline-partitions"
+    assert logctl(scripted, *health).code == 0
+    assert logctl(scripted, *health, "--fail-on", "warning").code == code
+    assert logctl(scripted, *health, "--fail-on", "warning", "--wait").code == code
 
 
 @pytest.mark.parametrize(("leader", "code"), [(2, 4), (-1, 1)], ids=["healthy", "critical"])

@@ -39,6 +39,7 @@ class GroupReadings(NamedTuple):
     share_groups: Sequence[GroupLag] = ()
     offset_expiries: Mapping[str, OffsetExpiry] = MappingProxyType({})
     checked_groups: frozenset[str] = frozenset()
+    listed_groups: frozenset[str] = frozenset()
 
 
 class UnassignedGroups:
@@ -91,6 +92,7 @@ class BacklogReader:
             list(shares.values()),
             self._expiries.read(cluster, (lag for lag in groups if not lag.group.members and lag.total), deadline),
             frozenset(lag.group.name for lag in groups if all(row.end is not None for row in lag.partitions)),
+            frozenset(lag.group.name for lag in groups),
         )
 
     def retention(self, cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RetentionRules]:

@@ -160,6 +160,7 @@ class Evidence(NamedTuple):
     offset_expiries: Mapping[str, OffsetExpiry] = MappingProxyType({})
     checked_groups: frozenset[str] = frozenset()
     """The groups whose offsets, ends and retention were all read."""
+    listed_groups: frozenset[str] = frozenset()
     previous_causes: Sequence[Cause] = ()
     unfinished_work: Sequence[Cause] = ()
     onsets: Mapping[str, Onset] = MappingProxyType({})

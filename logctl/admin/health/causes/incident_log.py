@@ -11,6 +11,7 @@ from logctl.admin.health.causes.authors import PlanReader
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.incidents import (
     ACTIVE,
+    OUT_OF_SYNC,
     RECOVERING,
     RESOLVED,
     HealthRound,
@@ -44,7 +45,6 @@ _TITLES: Final[dict[str, tuple[str, ...]]] = {
     },
 }
 """Kind of cause -> its title while recovering, and when resolved."""
-_OUT_OF_SYNC: Final = "other cluster replication"
 
 
 class IncidentLog:
@@ -60,7 +60,7 @@ class IncidentLog:
     def add(self, evidence: Evidence, causes: Sequence[Cause], cluster: Cluster | None = None) -> list[dict[str, Any]]:
         """Take the next round, and return a row for each incident. Without a cluster, no step is ticked."""
         if self._is_catching_up(evidence.view, causes):
-            causes = [cause for cause in causes if cause["name"] != _OUT_OF_SYNC]
+            causes = [cause for cause in causes if cause["name"] != OUT_OF_SYNC]
         if cluster is not None:
             with suppress(LogctlError, OSError):
                 self._read_changes(cluster, of_team=not evidence.view.silent)
@@ -81,13 +81,13 @@ class IncidentLog:
 
     def _is_catching_up(self, view: ClusterView, causes: Sequence[Cause]) -> bool:
         """Whether only brokers that have just returned are out of sync: that is their recovery, and no new incident."""
-        if not any(cause["name"] == _OUT_OF_SYNC and cause["severity"] != "critical" for cause in causes):
+        if not any(cause["name"] == OUT_OF_SYNC and cause["severity"] != "critical" for cause in causes):
             return False
         ongoing = [incident.cause for incident in self._incidents if incident.state != RESOLVED]
         returned = {cause["subject"] for cause in ongoing if cause["kind"] == "broker-down"}
         partitions = (partition for topic in view.topics.values() for partition in topic.partitions)
         lagging = {f"broker {broker}" for partition in partitions for broker in missing(partition)}
-        return bool(lagging) and lagging <= returned and all(cause["name"] != _OUT_OF_SYNC for cause in ongoing)
+        return bool(lagging) and lagging <= returned and all(cause["name"] != OUT_OF_SYNC for cause in ongoing)
 
     def _read_changes(self, cluster: Cluster, *, of_team: bool) -> None:
         ongoing = [incident for incident in self._incidents if incident.state != RESOLVED and not incident.is_note]

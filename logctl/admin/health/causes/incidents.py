@@ -26,6 +26,7 @@ RECOVERING: Final = "recovering"
 RESOLVED: Final = "resolved"
 RESOLVED_KEPT_MS: Final = 30 * 60_000
 RESOLVED_MAX: Final = 10
+OUT_OF_SYNC: Final = "other cluster replication"
 _NOTE_KEPT_MS: Final = 20_000
 
 
@@ -76,15 +77,15 @@ class HealthRound(NamedTuple):
 
 def advance(incidents: Sequence[Incident], health: HealthRound) -> list[Incident]:
     """Return the incidents after one more round: active, recovering, notes, and then the resolved, the newest first."""
-    ongoing = {_identity(incident.cause): incident for incident in incidents if incident.state != RESOLVED}
-    reported = {_identity(cause): cause for cause in reversed(health.causes)}
+    ongoing = {identity(incident.cause): incident for incident in incidents if incident.state != RESOLVED}
+    reported = {identity(cause): cause for cause in reversed(health.causes)}
     absent = [_absent(_ticked(incident, health), health) for key, incident in ongoing.items() if key not in reported]
     is_disk_at_risk = any(cause["kind"] == "disk-filling" for cause in health.causes) or any(
         incident.cause["kind"] == "disk-filling" and incident.state != RESOLVED for incident in absent
     )
     present = []
     for cause in without_quota_removal(health.causes) if is_disk_at_risk else health.causes:
-        if reported.pop(key := _identity(cause), None) is not None:
+        if reported.pop(key := identity(cause), None) is not None:
             incident = ongoing.get(key) or Incident(_new_name(key, incidents), cause, health.now_ms)
             present.append(_ticked(_reported(incident, cause), health))
     following = [*present, *absent, *(incident for incident in incidents if incident.state == RESOLVED)]
@@ -92,15 +93,15 @@ def advance(incidents: Sequence[Incident], health: HealthRound) -> list[Incident
     return kept[: sum(incident.state != RESOLVED for incident in kept) + RESOLVED_MAX]
 
 
-def _identity(cause: Cause) -> str:
-    """A stalled group whose consumers exit is still the same incident."""
+def identity(cause: Cause) -> str:
+    """Return the key of a cause's incident. A stalled group whose consumers exit is still the same incident."""
     is_standing = cause["kind"] in ("group-stalled", "group-stopped") and cause["subject"] != "cluster"
     return f"group-standing {cause['subject']}" if is_standing else cause["name"]
 
 
-def _new_name(identity: str, incidents: Sequence[Incident]) -> str:
+def _new_name(key: str, incidents: Sequence[Incident]) -> str:
     names = {incident.name for incident in incidents}
-    return next(name for number in count(1) if (name := f"{identity} #{number}") not in names)
+    return next(name for number in count(1) if (name := f"{key} #{number}") not in names)
 
 
 def _reported(incident: Incident, cause: Cause) -> Incident:

@@ -1,0 +1,1 @@
+"""Notifications of `cluster health --notify`: what to send, the text, and the delivery through Apprise."""

@@ -1,0 +1,168 @@
+"""Decides what to announce. `advance` is a pure state machine over the rounds of a watch.
+
+    waiting   the cause was reported, but is new or muted
+    open      the beginning was announced; only a worse state than any announced state is announced again
+    ended     the end was announced; the problem is remembered for a while, to recognise flapping
+
+A problem ends once its cause has stayed away for a calm period in which every round could check it. Events wait in an
+outbox until they are delivered, and a problem's later event replaces its earlier event there.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final, Literal, NamedTuple
+
+from logctl.admin.health.causes.incidents import OUT_OF_SYNC, identity
+from logctl.admin.health.causes.model import Cause, needs_attention
+
+CONFIRMATION_MS: Final = 10_000
+OUTAGE_MS: Final = 10 * 60_000
+"""For this long after a broker's failure or return, a new warning may be a passing effect of the outage."""
+FLAPPING_MS: Final = 60 * 60_000
+"""A problem that returns within this time is flapping, and must then stay away for this long."""
+WARM_UP_MS: Final = 3 * 60_000
+"""A new process needs this long to find a forecast, a stuck move or a slow group again."""
+_CALM_ROUNDS: Final = 4
+_LONG_INTERVAL_MS: Final = 60_000
+_UNDELIVERED_END_MS: Final = 7 * 86_400_000
+
+Transition = Literal["began", "returned", "worsened", "ended"]
+
+
+class Problem(NamedTuple):
+    """`cause` and `gaps`: of the last round that reported the cause. `gone_ms`: the start of the calm period.
+    `was_critical` and `extent`: the worst that was announced. `is_restored`: only an earlier process saw the cause."""
+
+    cause: Cause
+    seen_ms: int
+    gaps: Sequence[str] = ()
+    announced_ms: int | None = None
+    gone_ms: int | None = None
+    ended_ms: int | None = None
+    was_critical: bool = False
+    extent: int = 0
+    is_flapping: bool = False
+    is_restored: bool = False
+
+    @property
+    def is_open(self) -> bool:
+        return self.announced_ms is not None and self.ended_ms is None
+
+
+class ProblemEvent(NamedTuple):
+    """`announced_ms`: when the problem was opened. A pager has one alert for the problems that were opened together."""
+
+    transition: Transition
+    cause: Cause
+    at_ms: int
+    announced_ms: int
+
+
+class WatchState(NamedTuple):
+    problems: Sequence[Problem] = ()
+    outbox: Sequence[ProblemEvent] = ()
+
+
+class WatchRound(NamedTuple):
+    """`has_recovered` judges a problem whose cause is not reported, and returns None if the round could not check that
+    cause. `gaps`: the names of what the round could not read."""
+
+    now_ms: int
+    interval_ms: int
+    causes: Sequence[Cause]
+    has_recovered: Callable[[Problem], bool | None]
+    gaps: Sequence[str] = ()
+
+
+def advance(state: WatchState, health: WatchRound) -> WatchState:
+    """Return the state after one more round, with that round's events in the outbox."""
+    known = {identity(problem.cause): problem for problem in state.problems}
+    reported = {identity(cause): cause for cause in health.causes if cause["severity"] != "info"}
+    present = [_reported(known.pop(key, None), cause, health) for key, cause in reported.items()]
+    absent = [_absent(problem, health) for problem in known.values()]
+    outages = [
+        problem
+        for problem in (*present, *(problem for problem, _ in absent))
+        if problem.cause["kind"] == "broker-down" and problem.ended_ms is None
+    ]
+    steps = [*(_announced(problem, outages, health) for problem in present), *absent]
+    events = [
+        ProblemEvent(transition, problem.cause, health.now_ms, problem.announced_ms)
+        for problem, transition in steps
+        if transition and problem.announced_ms is not None
+    ]
+    outbox = {(identity(event.cause), event.announced_ms): event for event in (*state.outbox, *events)}
+    oldest_ms = health.now_ms - _UNDELIVERED_END_MS
+    return WatchState(
+        [problem for problem, _ in steps if _is_remembered(problem, health.now_ms)],
+        [event for event in outbox.values() if event.transition != "ended" or event.at_ms > oldest_ms],
+    )
+
+
+def after_delivery(state: WatchState, events: Sequence[ProblemEvent]) -> WatchState:
+    """Return the state without these events. An event that has replaced one of them meanwhile stays."""
+    return state._replace(outbox=[event for event in state.outbox if event not in events])
+
+
+def after_restart(state: WatchState) -> WatchState:
+    """Return the state for a new process. The time without a watch counts towards no calm period."""
+    return state._replace(problems=[problem._replace(gone_ms=None, is_restored=True) for problem in state.problems])
+
+
+def _reported(problem: Problem | None, cause: Cause, health: WatchRound) -> Problem:
+    if problem is None or problem.ended_ms is not None:
+        is_flapping = problem is not None and _is_remembered(problem, health.now_ms)
+        return Problem(cause, health.now_ms, health.gaps, is_flapping=is_flapping)
+    return problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False)
+
+
+def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound) -> tuple[Problem, Transition | None]:
+    cause = problem.cause
+    if not needs_attention(cause):
+        return problem, None
+    was_critical = problem.was_critical or cause["severity"] == "critical"
+    worst = problem._replace(was_critical=was_critical, extent=max(problem.extent, cause["extent"]))
+    if problem.is_open:
+        factor = 1 if cause["kind"] == "disk-filling" else 2  # a volume's extent already counts in steps of 5%
+        has_spread = worst.extent > problem.extent and worst.extent >= factor * problem.extent
+        return (worst, "worsened") if has_spread or was_critical != problem.was_critical else (problem, None)
+    is_confirmed = health.now_ms - problem.seen_ms >= CONFIRMATION_MS or health.interval_ms > _LONG_INTERVAL_MS
+    if not is_confirmed or any(_may_follow_from(outage, problem, health.now_ms) for outage in outages):
+        return problem, None
+    return worst._replace(announced_ms=health.now_ms), "returned" if problem.is_flapping else "began"
+
+
+def _may_follow_from(outage: Problem, problem: Problem, now_ms: int) -> bool:
+    cause = problem.cause
+    if cause["severity"] == "critical" or cause["kind"] == "broker-down" or problem.seen_ms <= outage.seen_ms:
+        return False
+    if cause["name"] == OUT_OF_SYNC and outage.is_open and outage.gone_ms is not None:
+        return True  # the outage stays open until its broker has caught up
+    return now_ms - min(problem.seen_ms, outage.gone_ms or outage.seen_ms) < OUTAGE_MS
+
+
+def _absent(problem: Problem, health: WatchRound) -> tuple[Problem, Transition | None]:
+    if problem.ended_ms is not None:
+        return problem, None
+    gone_ms = health.now_ms if problem.gone_ms is None else problem.gone_ms
+    gone = problem._replace(gone_ms=gone_ms)
+    has_recovered = health.has_recovered(gone) if problem.is_open else True
+    if has_recovered is None:
+        return problem._replace(gone_ms=None), None
+    if has_recovered and health.now_ms - gone_ms >= _calm_ms(problem, health.interval_ms):
+        return gone._replace(ended_ms=health.now_ms), "ended"
+    return gone, None
+
+
+def _calm_ms(problem: Problem, interval_ms: int) -> int:
+    if problem.is_flapping and problem.is_open:
+        return FLAPPING_MS
+    needs_samples = problem.is_restored and problem.cause["kind"] != "broker-down"
+    return max(_CALM_ROUNDS * min(interval_ms, _LONG_INTERVAL_MS), WARM_UP_MS if needs_samples else 0)
+
+
+def _is_remembered(problem: Problem, now_ms: int) -> bool:
+    if problem.ended_ms is None:
+        return True
+    return (problem.announced_ms is not None or problem.is_flapping) and now_ms - problem.ended_ms < FLAPPING_MS

@@ -1,0 +1,163 @@
+"""What a watch announces: the state machine, and the difference between an ended and an unchecked cause."""
+
+from __future__ import annotations
+
+import random
+from functools import partial
+
+import pytest
+from support.fakes.cluster_views import NOW_MS, SOUND, WITHOUT_2, backlog
+
+from logctl.admin.health.causes.evidence import GROUPS, Evidence
+from logctl.admin.health.causes.model import cause
+from logctl.admin.health.findings import not_permitted
+from logctl.admin.health.notifications import endings
+from logctl.admin.health.notifications.problems import (
+    FLAPPING_MS,
+    OUTAGE_MS,
+    Problem,
+    WatchRound,
+    WatchState,
+    advance,
+    after_delivery,
+    after_restart,
+)
+from logctl.common.errors import AccessDenied, DeadlineExceeded
+
+DOWN = cause("broker-down", "warning", "broker 2", "Broker 2 is down", "")
+STALLED = cause("group-stalled", "warning", "group fraud", "Group fraud is stalled", "")
+DAMAGED = cause("other", "warning", "topic orders", "A log has damaged records", "")
+CRITICAL, MUTED = {"severity": "critical"}, {"muted_until_ms": 1}
+
+
+class Watch:
+    """Plays rounds that are 30 s apart, and returns the transitions of each message."""
+
+    def __init__(self):
+        self.state, self.now_ms = WatchState(), NOW_MS
+
+    def __call__(self, rounds, *causes, recovered=True):
+        messages = []
+        for _ in range(rounds):
+            self.now_ms += 30_000
+            state = advance(self.state, WatchRound(self.now_ms, 30_000, causes, lambda _: recovered))
+            messages.append(" ".join(event.transition for event in state.outbox))
+            self.state = after_delivery(state, state.outbox)
+        return list(filter(None, messages))
+
+
+def test_a_problem_begins_worsens_and_ends_once():
+    watch = Watch()
+    assert watch(1, DOWN) + watch(9) == []
+    assert watch(9, DOWN) == ["began"]
+    assert watch(2, DOWN | CRITICAL) + watch(2, DOWN) + watch(2, DOWN | CRITICAL) == ["worsened"]
+    assert [extent for extent in range(1, 20) if watch(1, DOWN | {"extent": extent})] == [2, 4, 8, 16]
+    assert watch(99, recovered=None) + watch(4) == []
+    assert watch(200) == ["ended"]
+    assert watch.state == WatchState([], [])
+
+
+@pytest.mark.parametrize(("present", "absent", "sent"), [(1, 1, ["began"]), (2, 30, ["began", "ended", "returned"])])
+def test_flapping_repeats_no_message(present, absent, sent):
+    watch = Watch()
+    assert [message for _ in range(30) for message in watch(present, STALLED) + watch(absent)] == sent
+    assert watch(121) == ["ended"]
+
+
+def test_a_muted_problem_is_announced_when_the_mute_ends_and_a_mute_is_no_all_clear():
+    watch = Watch()
+    assert watch(9, STALLED | MUTED) + watch(9) + watch(9, STALLED | MUTED) == []
+    assert watch(1, STALLED) + watch(99, STALLED | MUTED) == ["began"]
+
+
+def test_the_passing_effects_of_a_failed_broker_are_not_announced():
+    watch = Watch()
+    groups = [cause("group-stalled", "warning", f"group app{n}", "", "") for n in range(300)]
+    assert [message for count in range(0, 301, 30) for message in watch(1, DOWN, *groups[:count])] == ["began"]
+    assert watch(30, DOWN, groups[0], groups[299]) == ["began began"]
+    catching_up = cause("other", "warning", "cluster", "", "", variant="replication")
+    assert watch(99, catching_up, recovered=False) + watch(9) == ["ended ended ended"]
+
+
+def test_a_restarted_watch_gets_time_to_find_a_problem_again():
+    watch = Watch()
+    assert watch(2, STALLED) == ["began"]
+    watch.state = after_restart(watch.state)
+    assert watch(6) + watch(9, cause("group-stopped", "warning", "group fraud", "", "")) == []
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_any_rounds_restarts_and_failed_deliveries_keep_the_promises(seed):
+    chance, state, now_ms = random.Random(seed), WatchState(), NOW_MS
+    worst, ended_ms, doubted_ms, received, in_flight = {}, {}, {}, {}, []
+    for step in range(400):
+        is_last = step >= 396
+        now_ms += FLAPPING_MS if is_last else chance.choice((1, 5_000, 30_000, 30_000, OUTAGE_MS))
+        if step == 0 or (chance.random() < 0.3 and not is_last):
+            variants = {}, {}, CRITICAL, MUTED, {"extent": chance.randint(1, 9)}
+            causes = [one | chance.choice(variants) for one in (DOWN, STALLED, DAMAGED) if chance.random() < 0.4]
+        if chance.random() < 0.05 and not is_last:
+            state, in_flight, doubted_ms = after_restart(state), [], dict.fromkeys(doubted_ms, now_ms)
+        recovered = is_last or chance.choice((True, True, True, True, False, None))
+        doubted_ms |= dict.fromkeys([*(one["name"] for one in causes), *(worst if recovered is None else ())], now_ms)
+        state = advance(state, WatchRound(now_ms, 30_000, causes, lambda _, recovered=recovered: recovered))
+        for event in (event for event in state.outbox if event.at_ms == now_ms):
+            check_event(event, worst, ended_ms, doubted_ms)
+            assert recovered or event.transition != "ended"
+        if is_last or chance.random() < 0.3:  # an attempt succeeds some rounds after it began
+            received |= {event.cause["name"]: event.transition for event in in_flight}
+            state = after_delivery(state, in_flight)
+            in_flight = state.outbox
+    believed = {name for name, transition in received.items() if transition != "ended"}
+    assert {one["name"] for one in causes if not one["muted_until_ms"]} <= believed <= {one["name"] for one in causes}
+    assert (believed, state.outbox) == (worst.keys(), [])
+
+
+def check_event(event, worst, ended_ms, doubted_ms):
+    name, size = event.cause["name"], (event.cause["severity"] == "critical", event.cause["extent"])
+    assert (name in worst) == (event.transition in ("worsened", "ended"))
+    before = worst.pop(name, (False, 0))
+    if event.transition == "ended":
+        assert event.at_ms - doubted_ms[name] >= 120_000
+        assert event.at_ms - ended_ms.get(name, 0) >= FLAPPING_MS
+        ended_ms[name] = event.at_ms
+    else:
+        assert not event.cause["muted_until_ms"]
+        worst[name] = tuple(map(max, before, size))
+        assert worst[name] != before
+
+
+DENIED = not_permitted("damaged-logs", "cluster", "", AccessDenied("no"), "describe")
+SEEN = {"checked_groups": frozenset({"fraud"})}
+
+
+@pytest.mark.parametrize(
+    ("gone", "fields", "recovered"),
+    [
+        (STALLED, SEEN, True),
+        (STALLED, SEEN | {"unread": {GROUPS: DeadlineExceeded("another group")}}, True),
+        (STALLED, SEEN | {"backlogs": [backlog(None, is_pending=True)]}, False),
+        (STALLED, {"unread": {GROUPS: AccessDenied("no")}}, None),
+        (STALLED, {"unread": {GROUPS: DeadlineExceeded("late")}}, None),
+        (DAMAGED, {}, True),
+        (DAMAGED, {"findings": [DENIED]}, None),
+        (DAMAGED, {"view": WITHOUT_2}, None),
+        (DOWN, {"findings": [DENIED]}, True),
+    ],
+)
+def test_a_cause_that_cannot_be_checked_has_not_ended(gone, fields, recovered):
+    evidence = Evidence(SOUND, [], NOW_MS)._replace(**fields)
+    gaps, problem = endings.gaps_of(evidence), Problem(gone, 1, gone_ms=1)
+    judge = partial(endings.has_recovered, evidence, gaps, ())
+    assert judge(problem) is recovered
+    assert gone is STALLED or judge(problem._replace(gaps=gaps))
+
+
+@pytest.mark.parametrize(
+    ("is_allowed", "unread", "deleted"),
+    [(True, {}, {"fraud"}), (False, {}, set()), (True, {GROUPS: DeadlineExceeded("late")}, set())],
+)
+def test_a_missing_group_is_deleted_only_if_it_would_be_listed(monkeypatch, is_allowed, unread, deleted):
+    monkeypatch.setattr(endings, "may_describe", lambda *_: {"fraud": is_allowed})
+    evidence = Evidence(SOUND, [], NOW_MS, unread=unread)
+    assert endings.deleted_groups(None, evidence, [Problem(STALLED, 1)], None) == deleted
