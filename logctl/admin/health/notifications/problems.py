@@ -32,7 +32,8 @@ Transition = Literal["began", "returned", "worsened", "ended"]
 
 class Problem(NamedTuple):
     """`cause` and `gaps`: of the last round that reported the cause. `gone_ms`: the start of the calm period.
-    `was_critical` and `extent`: the worst that was announced. `is_restored`: only an earlier process saw the cause."""
+    `was_critical` and `extent`: the worst that was announced. `is_restored`: only an earlier process saw the cause.
+    `title`: as last announced. The end repeats that title, because a repair can change the cause's own title."""
 
     cause: Cause
     seen_ms: int
@@ -44,6 +45,7 @@ class Problem(NamedTuple):
     extent: int = 0
     is_flapping: bool = False
     is_restored: bool = False
+    title: str = ""
 
     @property
     def is_open(self) -> bool:
@@ -123,6 +125,7 @@ def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound)
         return problem, None
     was_critical = problem.was_critical or cause["severity"] == "critical"
     worst = problem._replace(was_critical=was_critical, extent=max(problem.extent, cause["extent"]))
+    worst = worst._replace(title=cause["title"])
     if problem.is_open:
         factor = 1 if cause["kind"] == "disk-filling" else 2  # a volume's extent already counts in steps of 5%
         has_spread = worst.extent > problem.extent and worst.extent >= factor * problem.extent
@@ -151,7 +154,7 @@ def _absent(problem: Problem, health: WatchRound) -> tuple[Problem, Transition |
     if has_recovered is None:
         return problem._replace(gone_ms=None), None
     if has_recovered and health.now_ms - gone_ms >= _calm_ms(problem, health.interval_ms):
-        return gone._replace(ended_ms=health.now_ms), "ended"
+        return gone._replace(cause={**problem.cause, "title": problem.title}, ended_ms=health.now_ms), "ended"
     return gone, None
 
 

@@ -59,7 +59,10 @@ def received(site, heading):
     def matching():
         return [[mail for mail in one.messages if heading in mail["message"].splitlines()] for one in site.receivers]
 
-    wait_until(lambda: all(matching()), lambda: f"{heading}: {site.log.read_text()[-3000:]}", PATIENCE_S)
+    def progress():
+        return f"{heading}; received {site.receivers[0].messages}; last output: {site.log.read_text()[-1000:]}"
+
+    wait_until(lambda: all(matching()), progress, PATIENCE_S)
     [posted], [_] = matching()
     return posted["message"]
 

@@ -90,11 +90,12 @@ def test_a_restarted_watch_gets_time_to_find_a_problem_again():
 def test_any_rounds_restarts_and_failed_deliveries_keep_the_promises(seed):
     chance, state, now_ms = random.Random(seed), WatchState(), NOW_MS
     worst, ended_ms, doubted_ms, received, in_flight = {}, {}, {}, {}, []
+    titles = {}
     for step in range(400):
         is_last = step >= 396
         now_ms += FLAPPING_MS if is_last else chance.choice((1, 5_000, 30_000, 30_000, OUTAGE_MS))
         if step == 0 or (chance.random() < 0.3 and not is_last):
-            variants = {}, {}, CRITICAL, MUTED, {"extent": chance.randint(1, 9)}
+            variants = {}, {"title": f"title {step}"}, CRITICAL, MUTED, {"extent": chance.randint(1, 9)}
             causes = [one | chance.choice(variants) for one in (DOWN, STALLED, DAMAGED) if chance.random() < 0.4]
         if chance.random() < 0.05 and not is_last:
             state, in_flight, doubted_ms = after_restart(state), [], dict.fromkeys(doubted_ms, now_ms)
@@ -103,7 +104,9 @@ def test_any_rounds_restarts_and_failed_deliveries_keep_the_promises(seed):
         state = advance(state, WatchRound(now_ms, 30_000, causes, lambda _, recovered=recovered: recovered))
         for event in (event for event in state.outbox if event.at_ms == now_ms):
             check_event(event, worst, ended_ms, doubted_ms)
-            assert recovered or event.transition != "ended"
+            if event.transition == "ended":
+                assert (recovered, event.cause["title"]) == (True, titles[event.cause["name"]])
+            titles[event.cause["name"]] = event.cause["title"]
         if is_last or chance.random() < 0.3:  # an attempt succeeds some rounds after it began
             received |= {event.cause["name"]: event.transition for event in in_flight}
             state = after_delivery(state, in_flight)
