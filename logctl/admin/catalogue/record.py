@@ -162,7 +162,7 @@ def copy(
         str | None, Argument("Read only these offset ranges, without END: 0:100-200,3:0-50.", "PARTITION:FIRST-END,...")
     ] = None,
     max_messages: Annotated[
-        int | None, Argument("Copy at most this number of matching records.", aliases=("-n",))
+        int | None, Argument("Copy at most this number of matching records.", "N", aliases=("-n",))
     ] = None,
     group: Annotated[
         str | None,
