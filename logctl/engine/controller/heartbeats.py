@@ -44,7 +44,7 @@ SHUTTING_DOWN = 1
 _SHORT_SESSION_MS: Final = 1500
 """The session of a broker that is probably lost."""
 _REGULAR_AFTER: Final = 4
-"""So many heartbeats in a row must be on time before a broker's silence counts as a hang."""
+"""With fewer heartbeats in a row on time, a broker's silence must last twice as long to count as a hang."""
 _FIRST_HEARTBEAT_MS: Final = 300
 _LONGEST_STRETCH: Final = 8
 _STRETCH_HALVED_AFTER_MS: Final = 300_000
@@ -142,9 +142,10 @@ class Sessions:
     def continue_from(self, broker_id: int, heard_ms: int, now_ms: int) -> None:
         """The former leader of the quorum has been silent since `heard_ms`, which counts against its broker. After a
         long election it may have been waiting like all others."""
-        if broker_id in self._heartbeat_ms and self._is_punctual(now_ms) and now_ms - heard_ms < 2 * HANG_MS:
-            self._heartbeat_ms[broker_id] = max(heard_ms, now_ms - HANG_MS + _FIRST_HEARTBEAT_MS)
+        if broker_id in self._heartbeat_ms and self._adapts and now_ms - heard_ms < 2 * HANG_MS:
             self._on_time[broker_id] = _REGULAR_AFTER
+            earliest_ms = now_ms - self.timeout_of(broker_id, now_ms) + _FIRST_HEARTBEAT_MS
+            self._heartbeat_ms[broker_id] = max(heard_ms, earliest_ms)
 
     def adopt(self, broker_id: int, now_ms: int) -> None:
         """Give an unfenced broker a session if it has none. After a restart of all nodes, the controller takes office
@@ -166,8 +167,10 @@ class Sessions:
         """The length of the broker's session."""
         if self.is_doubted(broker_id):
             return _SHORT_SESSION_MS
-        is_regular = self._on_time.get(broker_id, 0) >= _REGULAR_AFTER
-        return HANG_MS if is_regular and self._is_punctual(now_ms) else self.timeout_ms
+        on_time = self._on_time.get(broker_id, 0)
+        if not on_time or not self._is_punctual(now_ms):
+            return self.timeout_ms
+        return HANG_MS if on_time >= _REGULAR_AFTER else 2 * HANG_MS
 
     def is_doubted(self, broker_id: int) -> bool:
         """Whether the broker has a short session because it is unreachable or has restarted."""

@@ -22,7 +22,8 @@ LATE_MS: Final = 1250
 _OWN_HANG_MS: Final = HANG_MS - 500
 """The shortest pause that other nodes can take for a hang: it begins just before a heartbeat."""
 _REMEMBERED_MS: Final = 30_000
-_AFTER_START_MS: Final = 10_000
+_AFTER_START_MS: Final = 2 * HANG_MS
+"""A node that has just started must first see some heartbeats."""
 
 
 class Punctuality:
