@@ -21,11 +21,11 @@ from logctl.local.bundled.recovery import log_of
 class Node:
     """A node whose settings name only itself."""
 
-    def __init__(self, folder, *how):
+    def __init__(self, folder, *how, tool=("node",)):
         folder.mkdir(exist_ok=True)
         self.config, self.log_dir = folder / "server.properties", folder / "data"
         self.move()
-        assert run_in_process("node", "format", "--config", str(self.config), "-t", "A" * 22, *how).code == 0
+        assert run_in_process(*tool, "format", "--config", str(self.config), "-t", "A" * 22, *how).code == 0
 
     def move(self):
         self.port = free_port(0)
@@ -67,9 +67,10 @@ def node(tmp_path):
     return node
 
 
-def test_only_a_directory_that_was_formatted_for_joining_waits(tmp_path):
+@pytest.mark.parametrize("tool", [("node",), ("apache", "kafka-storage")])
+def test_only_a_directory_that_was_formatted_for_joining_waits(tmp_path, tool):
     assert Node(tmp_path / "plain").elects_itself()
-    joining = Node(tmp_path / "joining", "--no-initial-controllers")
+    joining = Node(tmp_path / "joining", "--no-initial-controllers", tool=tool)
     assert not joining.elects_itself()
     assert "no other voter" in joining.advice()
 
