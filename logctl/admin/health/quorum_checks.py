@@ -23,6 +23,8 @@ from logctl.client.routing import NeedsKRaft
 def active_controller(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     failure = view.unseen.get("quorum")
     hint = "start a majority of the controllers: metadata changes and leader elections need an active controller"
+    if view.has_logctl_nodes:
+        hint += ". If the disks of a majority are lost for good, see `logctl cluster quorum-recover --help`"
     if isinstance(failure, NeedsKRaft):
         hint = "check that the brokers reach ZooKeeper: metadata changes and leader elections need a controller"
         yield finding_of(FindingSeverity.INFO, CLUSTER, "this cluster uses ZooKeeper, whose own health is not checked")

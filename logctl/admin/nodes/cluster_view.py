@@ -133,6 +133,7 @@ class ClusterView(NamedTuple):
     rushed: frozenset[str] = frozenset()
     """The unseen parts whose time limit was too short to show that a node does not answer."""
     refused_commands: tuple[str, ...] = ()
+    has_logctl_nodes: bool = False
     closed_topics: tuple[ClosedTopic, ...] = ()
 
     @property
@@ -230,7 +231,9 @@ def look(
         discover_in(cluster, metadata)
     topics, _ = topics_of(cluster, metadata)
     view = ClusterView(metadata.cluster_id, metadata.controller_id, metadata.brokers, topics, taken_s=clock())
-    view = view._replace(refused_commands=refused_commands(cluster, deadline))
+    view = view._replace(
+        refused_commands=refused_commands(cluster, deadline), has_logctl_nodes=cluster.offers("DescribeDamage")
+    )
     unseen: dict[str, LogctlError] = {}
     reuse = reuse or Reuse()
     of_brokers = deadline.at_most(deadline.left_s * _BROKERS_SHARE) if "quorum" in wanted else deadline

@@ -235,6 +235,12 @@ def test_bytes_that_need_no_balancing(view):
     assert causes(view) == []
 
 
+@pytest.mark.parametrize("has_logctl_nodes", [True, False])
+def test_a_lost_majority_of_logctl_nodes_names_the_recovery(has_logctl_nodes):
+    [cause] = causes(SOUND._replace(quorum=None, controller_id=-1, has_logctl_nodes=has_logctl_nodes))
+    assert ("logctl cluster quorum-recover" in cause["hint"]) == has_logctl_nodes
+
+
 def test_uneven_leaders_are_elected_or_balanced():
     def led_by_1(*orders):
         partitions = tuple(Partition(n, 1, 0, replicas, (1, 2, 3), ()) for n, replicas in enumerate(orders * 4))
