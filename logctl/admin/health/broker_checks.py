@@ -90,6 +90,22 @@ def offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[He
                 yield finding_of(FindingSeverity.CRITICAL, f"broker {broker}", sentence, hint)
 
 
+def slow_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    slow_flushes = view.storage_faults.slow_flushes
+    slow_brokers = {broker for broker, _ in slow_flushes}
+    for (broker, path), flush_ms in slow_flushes.items():
+        sentence = (
+            f"a flush of log directory {path} takes {flush_ms / 1000:.1f} s, and writes with acks=all wait for it"
+        )
+        hint = "check the volume's limits of IOPS and throughput, its other load, and the kernel log"
+        if slow_brokers == {broker} and len(view.brokers) > 1:
+            hint += (
+                f". Writes also wait for a follower, so moving leaders does not help: drain broker {broker}, or stop "
+                "it if the other brokers have enough replicas in sync"
+            )
+        yield finding_of(FindingSeverity.WARNING, f"broker {broker}", sentence, hint)
+
+
 def _not_looked_at(view: ClusterView) -> Iterator[HealthFinding]:
     for broker, error in sorted(view.silent.items()):
         sentence = f"the broker's log directories could not be checked: {error.message}"

@@ -47,7 +47,7 @@ CHECKS: Final[dict[str, Check]] = {
     "at-min-isr": Check(("topics", "min_isr"), partition_checks.at_min_isr, ("moves",)),
     "internal-topics": Check(("topics", "factors"), partition_checks.internal_topics, ("moves", "fenced")),
     "group-coordinators": Check(("topics", "coordinators"), partition_checks.group_coordinators, ("min_isr",)),
-    "no-preferred-leader": Check(("topics",), partition_checks.preferred_leader),
+    "no-preferred-leader": Check(("topics",), partition_checks.preferred_leader, ("damage",)),
     "controller": Check((), quorum_checks.active_controller, ("quorum",)),
     "lagging-quorum": Check(("quorum",), quorum_checks.lagging_quorum),
     "quorum-voters": Check(("quorum",), quorum_checks.quorum_voters),
@@ -67,6 +67,7 @@ CHECKS: Final[dict[str, Check]] = {
     "mixed-builds": Check(("builds",), build_checks.mixed_builds, ("quorum", "fenced")),
     "unequal-replicas": Check(("topics",), partition_checks.unequal_replicas, ("moves",)),
     "closed-topics": Check(("topics", "closed"), partition_checks.closed_topics),
+    "slow-log-dirs": Check(("damage",), broker_checks.slow_log_dirs),
 }
 
 

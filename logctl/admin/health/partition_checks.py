@@ -127,6 +127,8 @@ def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[He
                 "preferred leader and in sync"
             )
             hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
+            if view.storage_faults.has_weak_disk:
+                hint = "leave the leaders where they are while a broker's disk is slow or stalls"
             yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
 
 

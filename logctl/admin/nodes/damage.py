@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partitions
+from logctl.admin.nodes.slow_disks import SlowFlushes, slow_flushes_of
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.storage import describe_damage
 from logctl.client.connection.link import NotOffered
@@ -186,6 +188,12 @@ class StorageFaults(NamedTuple):
     leaderless: tuple[LeaderlessPartition, ...] = ()
     strays: tuple[Stray, ...] = ()
     stalls: tuple[DiskStall, ...] = ()
+    slow_flushes: SlowFlushes = MappingProxyType({})
+
+    @property
+    def has_weak_disk(self) -> bool:
+        """Whether a disk is slow, has stalled or is on probation."""
+        return bool(self.slow_flushes or self.stalls)
 
     def stall_of(self, node_id: int) -> DiskStall | None:
         return next((stall for stall in self.stalls if stall.node_id == node_id), None)
@@ -239,6 +247,7 @@ def read_storage_faults(
         leaderless,
         strays,
         tuple(sorted(stalls.values())),
+        slow_flushes_of({**running, **gathered.answers}),
     )
 
 

@@ -8,6 +8,7 @@ from logctl.admin.listings.columns import USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
+    from logctl.admin.nodes.slow_disks import SlowFlushes
     from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 
@@ -23,6 +24,7 @@ class ListedLogDir(TypedDict):
     ]
     cordoned: Annotated[bool, "whether the log directory is closed to new replicas"]
     error: Annotated[str, "Kafka's error name if the log directory is offline; otherwise empty"]
+    slow_flush_ms: Annotated[int | None, "flush time if a logctl broker reports the disk as slow; otherwise null"]
 
 
 class HeldReplica(TypedDict):
@@ -39,6 +41,13 @@ class HeldReplica(TypedDict):
     is_future: Annotated[bool, "whether this is a future replica: the copy made by a move between log directories"]
 
 
+def _state(log_dir: ListedLogDir) -> str:
+    states = ["cordoned"] if log_dir["cordoned"] else []
+    if flush_ms := log_dir.get("slow_flush_ms"):  # a recording of an earlier release lacks the field
+        states.append(f"slow: {flush_ms / 1000:.1f} s per flush")
+    return log_dir["error"] or ", ".join(states) or "ok"
+
+
 LISTED = Listing(
     "logdirs",
     ListedLogDir,
@@ -49,7 +58,7 @@ LISTED = Listing(
         size("USED", "used_bytes"),
         size("FREE", "usable_bytes"),
         size("TOTAL", "total_bytes", spare=USEFUL),
-        Column("STATE", lambda log_dir: log_dir["error"] or ("cordoned" if log_dir["cordoned"] else "ok")),
+        Column("STATE", _state),
     ),
     also=OfCluster,
 )
@@ -75,7 +84,7 @@ def place(held: tuple[BrokerLogDir, LogDirReplica]) -> tuple[int, str, int, bool
     return log_dir.broker, replica.topic, replica.partition, replica.is_future
 
 
-def log_dir_row(log_dir: BrokerLogDir) -> ListedLogDir:
+def log_dir_row(log_dir: BrokerLogDir, slow_flushes: SlowFlushes) -> ListedLogDir:
     well = log_dir.failure is None
     return {
         "name": f"{log_dir.broker}:{log_dir.path}",
@@ -87,6 +96,7 @@ def log_dir_row(log_dir: BrokerLogDir) -> ListedLogDir:
         "replicas": len(log_dir.replicas) if well else None,
         "cordoned": log_dir.cordoned,
         "error": "" if log_dir.failure is None else log_dir.failure.kafka_name,
+        "slow_flush_ms": slow_flushes.get((log_dir.broker, log_dir.path)),
     }
 
 

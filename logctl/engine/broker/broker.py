@@ -23,6 +23,7 @@ from logctl.engine.broker.metadata.controller_tasks import ControllerTasks
 from logctl.engine.broker.metadata.forwarding import FORWARDED, Forwarding
 from logctl.engine.broker.partitions.log_cleaner import LogCleaner
 from logctl.engine.broker.partitions.scrubber import Scrubber
+from logctl.engine.broker.partitions.slow_disks import SlowDisks
 from logctl.engine.broker.partitions.stall_watch import StallWatch
 from logctl.engine.broker.producer_ids import ProducerIds
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
@@ -131,6 +132,7 @@ class Broker:
         """None until the cluster has `__share_group_state`."""
         self.coordinators: list[CoordinatorRuntime[Any]] = [self.groups, self.transactions]
         self.outbox: list[tuple[Request[Any], Answer]] = []
+        self.slow_disks = SlowDisks(partial(log_event, "disk"))
         self.stall_watch = StallWatch(self)
         self.controller_tasks = ControllerTasks(metadata, settings, log_event)
         self.stall_reports = self.controller_tasks.stall_reports

@@ -59,6 +59,7 @@ class JournalTask(NamedTuple):
     """`run` may be called in any thread, and raises DiskFault. If it returns, `finish` is called in the broker's
     thread, and returns the logs whose flushed end has moved."""
 
+    log_dir: str
     run: Callable[[], None]
     finish: Callable[[], list[Log]]
 
@@ -133,7 +134,7 @@ class FlushJournal:
         if not self._added:
             return None
         added, self._added = self._added, []
-        return JournalTask(self._write_entries, partial(_note_durable, added))
+        return JournalTask(self._log_dir, self._write_entries, partial(_note_durable, added))
 
     def _write_entries(self) -> None:
         """Write and sync a frame. The lock orders a commit and a `leave` that meet."""
@@ -171,14 +172,14 @@ class FlushJournal:
             if self._saved_syncs < self.limits.saved_syncs:
                 return None
             self._token = self._new_id()[:8]
-            return JournalTask(self._create_files, self._begin)
+            return JournalTask(self._log_dir, self._create_files, self._begin)
         if not lap.position or self._ended_lap is not None or self._fault is not None:
             return None
         lap.ends_ms = lap.ends_ms or now_ms + self.limits.lap_ms
         if lap.position < self._file_bytes and now_ms < lap.ends_ms:
             return None
         self._ended_lap, self._lap = lap, _Lap(lap.number + 1, self._files[lap.number % 2])
-        return JournalTask(partial(self._empty, lap.file, lap.files()), self._forget_ended_lap)
+        return JournalTask(self._log_dir, partial(self._empty, lap.file, lap.files()), self._forget_ended_lap)
 
     def _create_files(self) -> None:
         """Create both files if the volume has room. After a failure, logs are flushed directly as before."""

@@ -134,8 +134,9 @@ class Server:
         if not self.is_clustered:
             self.admission.admit_clients()
         post = loop.post if isinstance(loop, TickLoop) else loop.call_soon_threadsafe
-        self._rounds.flusher = Flusher(post, self._rounds.flush_done, self.metrics.flush_times)
-        self._rounds.metadata_flusher = Flusher(post, self._note_flushed)
+        note_wait = self.broker.slow_disks.note
+        self._rounds.flusher = Flusher(post, self._rounds.flush_done, self.metrics.flush_times, note_wait)
+        self._rounds.metadata_flusher = Flusher(post, self._note_flushed, note_wait=note_wait)
         self._rounds.background_flusher = Flusher(post, self._note_flushed, very_many=MANY_SEGMENTS)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
@@ -493,4 +494,5 @@ class Server:
                 if connection.peer.client in reduced:
                     connection.path.forget()
         self._notices.tick(now_ms)
+        self.broker.slow_disks.judge(now_ms)
         self._rounds.start_background_flush()

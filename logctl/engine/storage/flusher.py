@@ -58,12 +58,19 @@ def plan_round(
 
 class Flusher:
     """`post(callback, *args)` must be safe to call from any thread and run the callback on the loop's. `times` gets
-    the seconds of each round. `very_many`: more logs than this are synced with their file system."""
+    the seconds of each round, and `note_wait` those that a log directory took of it, both in the flusher's thread.
+    `very_many`: more logs of one directory than this are synced with their file system."""
 
     def __init__(
-        self, post: Callable[..., object], done: RoundDone, times: Buckets | None = None, very_many: int = _VERY_MANY
+        self,
+        post: Callable[..., object],
+        done: RoundDone,
+        times: Buckets | None = None,
+        note_wait: Callable[[str, float], None] = lambda log_dir, wait_s: None,
+        very_many: int = _VERY_MANY,
     ) -> None:
         self._times = times
+        self._note_wait = note_wait
         self._very_many = very_many
         self.busy = False
         self.finished_rounds = 0
@@ -94,20 +101,26 @@ class Flusher:
             del waiting  # it holds the files open
 
     def _run_round(self, work: Work, tasks: Sequence[JournalTask]) -> None:
-        begun_s = perf_counter()
-        ran = [(task, fault_of(task.run)) for task in tasks]
-        outcome = self._flush_all(work) if work else []
+        begun_s = ended_s = perf_counter()
+        ran: RanTasks = []
+        outcome: list[Flushed] = []
+        for task in tasks:
+            ran.append((task, fault_of(task.run)))
+            ended_s = self._end_wait(task.log_dir, ended_s)
+        if work:
+            for log_dir, flushes in _by_directory(work).items():
+                outcome += self._flush_many(log_dir, flushes)
+                ended_s = self._end_wait(log_dir, ended_s)
+            _drop_cache_of_failed(outcome)
         if self._times is not None:
-            self._times.observe(perf_counter() - begun_s)
+            self._times.observe(ended_s - begun_s)
         self._post(self._report, outcome, ran)
 
-    def _flush_all(self, work: Work) -> list[Flushed]:
-        if self._needs_volume_sync(work):
-            outcome = [one for several in _by_directory(work).items() for one in self._flush_many(*several)]
-        else:
-            outcome = [Flushed(log, flush, _flush(flush)) for log, flush in work]
-        _drop_cache_of_failed(outcome)
-        return outcome
+    def _end_wait(self, log_dir: str, begun_s: float) -> float:
+        """Note the wait for this directory, and return the time."""
+        now_s = perf_counter()
+        self._note_wait(log_dir, now_s - begun_s)
+        return now_s
 
     def _needs_volume_sync(self, work: Work) -> bool:
         return len(work) > self._very_many or any(flush.has_closed_files for _, flush in work)

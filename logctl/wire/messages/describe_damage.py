@@ -40,6 +40,11 @@ class StalledLogDir(Struct):
     is_on_probation: bool = field(BOOL, "0+")  # the disk works again, but not yet for long
 
 
+class SlowLogDir(Struct):
+    log_dir: str = field(STRING, "0+")  # absolute path of the directory
+    flush_ms: int = field(INT32, "0+")  # the median of its slow flushes in the last minute
+
+
 class StrayFolder(Struct):
     path: str = field(STRING, "0+")  # absolute path of the folder
     offset: int = field(INT64, "0+", default=-1)  # the first offset that a truncation moved here; -1: a whole log
@@ -56,3 +61,4 @@ class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"
     leaderless_logs: list[LogEnd] = field(array(LogEnd), "0+", tagged="0+", tag=0)  # replicas without a leader
     strays: list[StrayFolder] = field(array(StrayFolder), "0+", tagged="0+", tag=1)  # records that were set aside
     stalls: list[StalledLogDir] = field(array(StalledLogDir), "0+", tagged="0+", tag=2)  # of all nodes
+    slow_log_dirs: list[SlowLogDir] = field(array(SlowLogDir), "0+", tagged="0+", tag=3)  # of this node

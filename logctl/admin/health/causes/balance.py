@@ -22,10 +22,12 @@ _UNEVEN: Final = 0.4
 
 
 def balance_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) -> Iterator[Cause]:
-    """None while a broker is down, or replicas move or catch up: the load is about to change then."""
+    """None while a broker is down, or replicas move or catch up: the load is about to change then. None beside a
+    slow or stalled disk, which should get no more load."""
     view = evidence.view
     is_changing = (
         down
+        or view.storage_faults.has_weak_disk
         or view.moves
         or view.is_between_waves
         or any(finding.check == "under-replicated" for finding in evidence.findings)

@@ -35,6 +35,7 @@ _TITLES: Final = {
     "mixed-builds": "Nodes run different builds",
     "offline-log-dirs": "A log directory accepts no writes",
     "rack-spread": "Replicas use fewer racks than possible",
+    "slow-log-dirs": "A slow disk delays writes",
     "stray-folders": "Records were dropped from a log",
     "stuck-moves": "A reassignment is stuck",
     "unequal-replicas": "Partitions have unequal replica counts",
@@ -268,6 +269,8 @@ def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
     if finding.check == "differing-settings":
         first, second, *_ = (str(brokers[0]) for brokers in view.differing_settings[0].brokers.values())
         return [read_remedy("compare the brokers' settings", ["config", "diff", "--broker", first, "--broker", second])]
+    if finding.check == "slow-log-dirs":
+        return [read_remedy("list the log directories", ["logdir", "list"])]
     if finding.check == "mixed-builds":
         return [read_remedy("list the nodes' builds", ["node", "list", "-o", "wide"])]
     if finding.check == "unequal-replicas":

@@ -2,7 +2,7 @@
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each damaged replica: the first
 offsets that cannot be read, and what is wrong there. A replica that was set aside and copied again stays listed, as
-replaced, until the node stops. Log directories that are full, refuse writes or are closed are listed too. The
+replaced, until the node stops. Log directories that are slow or full, refuse writes or are closed are listed too. The
 response also has the ends of the logs whose partition has no leader, the stray folders, and the stalled disks of
 all nodes, because a node with such a disk may be unable to answer. Separate controllers may have no access to the
 brokers, so a broker without a vote asks the active controller for their stalls.
@@ -24,6 +24,7 @@ from logctl.wire.messages.describe_damage import (
     DescribeDamageRequest,
     DescribeDamageResponse,
     FaultyLogDir,
+    SlowLogDir,
     StalledLogDir,
     StrayFolder,
 )
@@ -93,6 +94,7 @@ def _describe(broker: Broker, now_ms: int) -> DescribeDamageResponse:
         leaderless_logs=broker.log_ends.leaderless_logs(),
         strays=[] if broker.stall_watch.stalled else list(_strays(broker)),
         stalls=list(_stalls(broker, now_ms)),
+        slow_log_dirs=[SlowLogDir(*slow) for slow in broker.slow_disks.flush_ms.items()],
     )
 
 

@@ -380,6 +380,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "topic orders",
         "fewer than 3",
     ),
+    (
+        "slow-log-dirs",
+        changed(storage_faults=StorageFaults(slow_flushes={(2, "/d"): 1500})),
+        "warning",
+        "broker 2",
+        "/d takes 1.5 s",
+    ),
     ("closed-topics", changed(closed_topics=(ClosedTopic("a", {}, None, ["User:b"]),)), "critical", "topic a", "deny"),
     ("unequal-replicas", changed(topics=UNEQUAL), "warning", "topic orders", "fewer than 3 replicas: 1"),
     (

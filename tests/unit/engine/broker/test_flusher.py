@@ -21,6 +21,7 @@ class SlowLog:
     """Its flush waits until it may end, and may fail."""
 
     has_closed_files = has_dropped_cache = False
+    path = "/d/orders-0"
 
     def __init__(self, fault: DiskFault | None = None) -> None:
         self.may_end = threading.Event()

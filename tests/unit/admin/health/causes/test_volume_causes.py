@@ -26,6 +26,7 @@ from support.fakes.cluster_views import (
     topic,
 )
 
+from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.health.causes.evidence import ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter
 from logctl.admin.health.checks import judge
@@ -208,6 +209,17 @@ def test_a_stalled_broker_that_disconnects_gets_no_hint_about_tls(stalls):
     error = hung_up(str(BROKERS[2].address))
     *_, note = causes(SOUND._replace(storage_faults=StorageFaults(stalls=stalls)), unread={"consumer groups": error})
     assert note["hint"].startswith("broker 2 closes its connections" if stalls else error.hint)
+
+
+def test_a_slow_disk_is_named_and_gets_no_leaders():
+    partitions = tuple(Partition(number, 1, 0, (2, 3, 1), (1, 2, 3), ()) for number in range(8))
+    view = SOUND._replace(topics={"t": Topic("t", b"", False, partitions)})
+    assert commands(causes(view)[0]) == ["partition elect --preferred --all"]
+    view = view._replace(storage_faults=StorageFaults(slow_flushes={(2, "/data/b"): 1480}))
+    [cause] = causes(view)
+    assert (cause["subject"], cause["severity"], commands(cause)) == ("broker 2", "warning", ["logdir list"])
+    assert "/data/b takes 1.5 s" in cause["detail"]
+    assert not any("partition elect" in finding.hint for finding in judge(view))
 
 
 def with_full_brokers(brokers, size_mib):
