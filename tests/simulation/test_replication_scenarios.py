@@ -318,3 +318,24 @@ def test_a_planted_bug_fails_its_scenario(plant: Plant, monkeypatch: pytest.Monk
     plant(monkeypatch)
     with pytest.raises((InvariantViolation, AssertionError)):
         BUGS[plant]()
+
+
+def test_the_first_follower_joins_only_with_the_records_that_await_the_leaders_flush() -> None:
+    """The only replica acknowledges a record after its own flush, also if a move has begun meanwhile."""
+    cluster = ScriptedCluster({"replica.fetch.max.bytes": "1"})
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1])
+        flusher = cluster.machines[1].node.server.flushers[0]
+        flusher.is_stalled = True
+        produced = [cluster.produce(1, value) for value in range(1, 31)]
+        yield lambda: cluster.replica(1).log.written_end == len(produced)
+        cluster.machines[2].node.server.flushers[0].slowest_s = 0.05
+        yield from _reassign(cluster, [1, 2])
+        yield lambda: 2 in cluster.partition.isr
+        assert cluster.replica(2).log.flushed_end == len(produced)
+        flusher.is_stalled = False
+        yield lambda: all(produced)
+        assert not any(answer.error_code for [answer] in produced)
+
+    cluster.run_script(script())

@@ -47,6 +47,7 @@ def _update_followers(replica: Replica, partition: PartitionRegistration, now_ms
     if replica.followers is None:
         replica.followers = Followers(replica.leader_id)
         if replica.awake:
+            replica.followers.unreplicated_end = replica.log.end_offset
             replica.log.begin_epoch(replica.leader_epoch)
     replica.followers.arrange(partition.replicas, partition.isr, partition.partition_epoch, now_ms)
 

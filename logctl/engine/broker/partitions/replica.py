@@ -391,10 +391,11 @@ class Replica(WatchKey):
 
     @property
     def joining_offset(self) -> int:
-        """What a follower must have to be in sync: all that is committed, and all from before this node led."""
+        """What a follower needs to be in sync: all that is committed, and all from before this node led followers."""
         if self.outline is not None:
             return self.outline.end_offset
-        return max(self.high_watermark, self.epoch_start)
+        unreplicated_end = self.followers.unreplicated_end if self.followers is not None else 0
+        return max(self.high_watermark, self.epoch_start, min(unreplicated_end, self.log.end_offset))
 
     def _advance(self) -> None:
         """Some member has more than before, or fewer count: look how far all of them are."""

@@ -12,7 +12,8 @@ the proposed one too: whichever of the two holds, what was acknowledged is on al
 
 A follower is *caught up* at the time of a fetch that reaches the leader's end, or the end at its previous fetch: one
 that runs steadily behind a busy leader does not lag. A member that was not caught up for `replica.lag.time.max.ms`
-leaves the in-sync set. A follower joins when it has reached both the watermark and the beginning of the epoch.
+leaves the in-sync set. A follower joins when it has reached the watermark, the beginning of the epoch, and the end of
+what the leader has appended as the only replica.
 """
 
 from __future__ import annotations
@@ -90,6 +91,7 @@ class Followers:
         "members",
         "partition_epoch",
         "proposed",
+        "unreplicated_end",
     )
 
     def __init__(self, leader_id: int) -> None:
@@ -98,6 +100,8 @@ class Followers:
         self.isr: tuple[int, ...] = ()
         self.proposed: tuple[int, ...] | None = None
         self.partition_epoch = -1
+        self.unreplicated_end = 0
+        """The log's end when the partition got followers. The responses to earlier appends wait for no follower."""
         self.full = _NO_BROKERS
         """The followers whose log directory is full (`full_replicas.py`)."""
         self.lack_space = False
