@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 from support.fakes.scripted_cluster import Script, ScriptedCluster, find_first_coordinator, start_with_topic
 
@@ -93,6 +95,16 @@ def test_a_full_leader_stays_until_the_followers_have_its_records() -> None:
 @pytest.mark.parametrize(("nodes", "seed"), [(1, 0), (3, 1)])
 def test_every_invariant_holds(nodes: int, seed: int) -> None:
     FullVolumeSimulation(seed, nodes).run(0.2)
+
+
+def test_a_directory_that_another_fault_has_closed_may_reopen_later() -> None:
+    world = FullVolumeSimulation(0, 1)
+    machine = SimpleNamespace(name="node-1", faulty=True, has_failed_dir=True)
+    for machine.faulty, machine.has_failed_dir in ((True, True), (False, True), (False, False)):
+        world.check_reserve(machine)
+    machine.has_failed_dir = True
+    with pytest.raises(InvariantViolation, match=r"^reserve:"):
+        world.check_reserve(machine)
 
 
 def test_a_directory_closes_without_the_reserve_file(monkeypatch: pytest.MonkeyPatch) -> None:

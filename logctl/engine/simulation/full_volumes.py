@@ -21,6 +21,7 @@ _EVENTS: Final = {"quiet": 6, "power": 2, "kill": 2, "stop": 2, "disconnect": 1}
 class FullVolumeSimulation(TransactionSimulation):
     events = _EVENTS
     has_reserve = True
+    _closed_by_fault = frozenset[str]()
 
     def _next_event(self) -> None:
         super()._next_event()
@@ -38,8 +39,17 @@ class FullVolumeSimulation(TransactionSimulation):
         self.loop.call_later(_TAKE_EVERY_S, self._keep_full, machine, until_s)
 
     def node_ticked(self, machine: Machine) -> None:
-        ensure(machine.faulty or not machine.has_failed_dir, f"reserve: {machine.name} has closed a log directory")
+        self.check_reserve(machine)
         super().node_ticked(machine)
+
+    def check_reserve(self, machine: Machine) -> None:
+        """Check the invariant. A directory that another fault has closed reopens only some time after that fault."""
+        if not machine.has_failed_dir:
+            self._closed_by_fault -= {machine.name}
+        elif machine.faulty:
+            self._closed_by_fault |= {machine.name}
+        else:
+            ensure(machine.name in self._closed_by_fault, f"reserve: {machine.name} has closed a log directory")
 
 
 def fill_volume(machine: Machine) -> None:
