@@ -59,6 +59,7 @@ LISTED = Listing(
         size("FREE", "usable_bytes"),
         size("TOTAL", "total_bytes", spare=USEFUL),
         Column("STATE", _state),
+        Column("SLOW-FLUSH-MS", lambda log_dir: log_dir.get("slow_flush_ms") or "", number=True, wide=True),
     ),
     also=OfCluster,
 )
