@@ -99,6 +99,7 @@ def test_every_invariant_holds(nodes: int, seed: int) -> None:
 
 def test_a_directory_that_another_fault_has_closed_may_reopen_later() -> None:
     world = FullVolumeSimulation(0, 1)
+    world.loop.close()
     machine = SimpleNamespace(name="node-1", faulty=True, has_failed_dir=True)
     for machine.faulty, machine.has_failed_dir in ((True, True), (False, True), (False, False)):
         world.check_reserve(machine)
