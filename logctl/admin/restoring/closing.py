@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.configs.closing_marker import Purpose, marked, marker_of
+from logctl.admin.restoring.read_back import PAUSE_TOOL, setting_changes
 from logctl.admin.restoring.target import awaited_topic
 from logctl.admin.topics.seals import forget_seal, own_settings, record_seal
 from logctl.client.admin.builds import honour_closed_topics
@@ -19,7 +20,7 @@ from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unsupported
-from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_sealed
+from logctl.wire.closed_topics import MARKER_SETTING, SEAL_SETTINGS, is_marked, is_sealed
 from logctl.wire.special_timestamps import LATEST
 
 RETRIED: Final = "producers get NOT_ENOUGH_REPLICAS, which they retry until their delivery timeout"
@@ -55,20 +56,32 @@ def closing_obstacles(cluster: Cluster, names: Collection[str], deadline: Deadli
     return obstacles
 
 
-def shut_out_producers(cluster: Cluster, name: str, purpose: Purpose, deadline: Deadline) -> None:
-    """Make every leader refuse all producers, and wait until the topic's records are final. The topic is sealed unless
-    the brokers honour the marker. Raises Unsupported if the topic cannot be closed, and LogctlError."""
+def shut_out_producers(cluster: Cluster, name: str, purpose: Purpose, deadline: Deadline) -> Topic:
+    """Make every leader refuse all producers, wait until the records are final, and return the closed topic. The topic
+    is sealed unless the brokers honour the marker.
+    Raises Unsupported if the topic cannot be closed, and LogctlError."""
     topic = awaited_topic(cluster, name, deadline)
     marker, own = marker_of(topic.configs or {}), own_settings(cluster, topic)
     if not honour_closed_topics(cluster, deadline):
         _seal(cluster, topic, purpose, own, deadline)
+        topic = topic._replace(configs={**own, **SEAL_SETTINGS})
         await_last_records(cluster, topic, deadline)
-        return
+        return topic
     draining = [] if marker and marker.closure != "draining" else [marked(own, purpose, "draining")]
     for configs in (*draining, marked(own, purpose)):
         replace_settings(cluster, topic, configs, deadline)
         topic = topic._replace(configs=configs)
         await_last_records(cluster, topic, deadline)
+    return topic
+
+
+def check_still_closed(cluster: Cluster, closed: Topic, deadline: Deadline) -> None:
+    """Raise OperationFailed unless the topic still has the marker or the seal that `closed` has."""
+    wanted, present = closed.configs or {}, awaited_topic(cluster, closed.name, deadline).configs or {}
+    names = marker.own if (marker := marker_of(wanted)) else {}
+    if changes := setting_changes(names, wanted, present):
+        message = f"another client has reopened topic {closed.name} to producers by changing {', '.join(changes)}"
+        raise OperationFailed(message, f"{PAUSE_TOOL}, and repeat the command")
 
 
 def _seal(cluster: Cluster, topic: Topic, purpose: Purpose, own: Mapping[str, str], deadline: Deadline) -> None:
@@ -80,10 +93,10 @@ def _seal(cluster: Cluster, topic: Topic, purpose: Purpose, own: Mapping[str, st
     except OperationFailed as error:
         raise Unsupported(f"{problem}: {error.message}") from error
     if description_of(cluster, deadline).is_standard:
-        _await_shown(cluster, topic, is_sealed, deadline)
+        _await_shown(cluster, topic, sealed, is_sealed, deadline)
         return
     with suppress(OperationFailed, DeadlineExceeded):
-        _await_shown(cluster, topic, is_sealed, deadline.at_most(_IGNORED_S))
+        _await_shown(cluster, topic, sealed, is_sealed, deadline.at_most(_IGNORED_S))
     shown = awaited_topic(cluster, topic.name, deadline).configs or {}
     if ignored := [name for name, value in SEAL_SETTINGS.items() if shown.get(name) != value]:
         replace_settings(cluster, topic._replace(configs=sealed), own, deadline)
@@ -95,7 +108,7 @@ def replace_settings(cluster: Cluster, topic: Topic, wanted: Mapping[str, str], 
     present = topic.configs or {}
     _send_changes(cluster, topic, wanted, deadline)
     if marker_of(present) or marker_of(wanted):
-        _await_shown(cluster, topic, lambda shown: marker_of(shown) == marker_of(wanted), deadline)
+        _await_shown(cluster, topic, wanted, lambda shown: marker_of(shown) == marker_of(wanted), deadline)
     if is_sealed(present) and not is_sealed(wanted):
         forget_seal(cluster, topic.name)
 
@@ -110,7 +123,11 @@ def _send_changes(cluster: Cluster, topic: Topic, wanted: Mapping[str, str], dea
 
 
 def _await_shown(
-    cluster: Cluster, topic: Topic, is_wanted: Callable[[Mapping[str, str]], bool], deadline: Deadline
+    cluster: Cluster,
+    topic: Topic,
+    wanted: Mapping[str, str],
+    is_wanted: Callable[[Mapping[str, str]], bool],
+    deadline: Deadline,
 ) -> None:
     request = settings_request([Entity("topic", topic.name).resource], [MARKER_SETTING, *SEAL_SETTINGS])
 
@@ -120,7 +137,9 @@ def _await_shown(
         shown = [topic_overrides(answer.results[0].configs) for answer in answers.values()]
         return cluster.by_leader(places_of(topic)).keys().isdisjoint(missing) and all(map(is_wanted, shown))
 
-    wait_for(is_shown, f"the leaders of topic {topic.name} did not show its new settings", deadline)
+    hint = f"if another client reverts that setting, {PAUSE_TOOL}; repeat the command"
+    setting = MARKER_SETTING if is_marked(wanted) or is_marked(topic.configs or {}) else "max.message.bytes"
+    wait_for(is_shown, f"the leaders of topic {topic.name} did not show its new {setting}", deadline, hint)
 
 
 def await_last_records(cluster: Cluster, topic: Topic, deadline: Deadline) -> None:
@@ -128,7 +147,7 @@ def await_last_records(cluster: Cluster, topic: Topic, deadline: Deadline) -> No
     latest, patience = dict.fromkeys(places_of(topic), LATEST), deadline.at_least(_TRANSACTION_S)
 
     def is_quiet() -> bool:
-        deadline.renew()
+        check_still_closed(cluster, topic, deadline)
         stable = list_offsets(cluster, latest, True, deadline)
         deadline.pause(_QUIET_S)
         return stable == list_offsets(cluster, latest, False, deadline)

@@ -53,19 +53,28 @@ _UNGUARDED: Final = "a producer that starts during the restore can get old recor
 
 
 class Protection(NamedTuple):
-    """How the restore of a topic deals with other producers. `denied`: principals."""
+    """How the restore of a topic deals with other producers. `denied`: principals. `missing_right`: without it,
+    logctl brokers do not close the topic."""
 
     by_brokers: bool = False
     denied: Sequence[str] = ()
     by_transactions: bool = False
+    missing_right: str = ""
+
+    @property
+    def obstacle(self) -> str:
+        """Why the producers, which the sentence has named before, are not kept out."""
+        return (
+            f"you need {self.missing_right} to keep them out"
+            if self.missing_right
+            else "this cluster cannot keep them out"
+        )
 
     def sentence(self, topic: str, *, seals: bool = False) -> str:
         """Say for a preview what producers will see. `seals`: the restore saves and trims the topic's records."""
         if self.by_brokers:
             return f"topic {topic} is closed until its restore ends: {RETRIED}"
-        parts = [
-            f"stop the producers of topic {topic}: this cluster cannot keep them out, and a write stops the restore"
-        ]
+        parts = [f"stop the producers of topic {topic}: {self.obstacle}, and a write stops the restore"]
         if self.denied:
             parts = [
                 f"temporary ACLs deny {join_names(self.denied, 10)} to write to topic {topic} until its restore ends: "
@@ -81,17 +90,24 @@ class Protection(NamedTuple):
 def choose_protection(cluster: Cluster, topic: str, deadline: Deadline) -> Protection:
     """Return the strongest protection that the cluster and the user's rights offer. Changes nothing."""
     deadline.renew()
-    if honour_closed_topics(cluster, deadline) and may_mark(cluster, topic, deadline):
-        return Protection(by_brokers=True)
+    missing_right = ""
+    if honour_closed_topics(cluster, deadline):
+        if may_mark(cluster, topic, deadline):
+            return Protection(by_brokers=True)
+        missing_right = "alter-configs on the topic"
+    elif cluster.offers("DescribeBuild") and not _has_right(cluster, AclOperation.DESCRIBE, deadline):
+        missing_right = "describe on the cluster"
     own = cluster.client.principal
     writers = other_writers(visible_rules(cluster, deadline), topic, own) if own else []
-    denied = writers if writers and _may_change_acls(cluster, deadline) else []
-    return Protection(denied=denied, by_transactions=may_use_transactions(cluster, topic, deadline))
+    denied = writers if writers and _has_right(cluster, AclOperation.ALTER, deadline) else []
+    return Protection(
+        denied=denied, by_transactions=may_use_transactions(cluster, topic, deadline), missing_right=missing_right
+    )
 
 
-def _may_change_acls(cluster: Cluster, deadline: Deadline) -> bool:
+def _has_right(cluster: Cluster, operation: int, deadline: Deadline) -> bool:
     operations = cluster_operations(cluster, deadline)
-    return operations < 0 or bool(operations & 1 << AclOperation.ALTER)
+    return operations < 0 or bool(operations & 1 << operation)
 
 
 class RestoreGuard:
@@ -119,7 +135,8 @@ class RestoreGuard:
         cluster, deadline, topic = self._cluster, self._deadline, self._topic()
         self._deny()
         self._take_over()
-        replace_settings(cluster, topic, self._closed_settings(_changed(cluster, topic, changes)), deadline)
+        closed = self._closed_settings(_changed(cluster, topic, changes))
+        replace_settings(cluster, topic, closed, deadline)
         self._is_closed |= self.protection.by_brokers
         latest = dict.fromkeys(places_of(topic), LATEST)
         if not self.protection.by_brokers:
@@ -127,7 +144,7 @@ class RestoreGuard:
             deadline.pause(_WATCH_S)
             refuse_new_records(cluster, stable, deadline)
         elif not marker_of(topic.configs or {}) or any(list_offsets(cluster, latest, False, deadline).values()):
-            await_last_records(cluster, topic, deadline)
+            await_last_records(cluster, topic._replace(configs=closed), deadline)
 
     def seal(self) -> None:
         """Keep every other producer out until `close` or `open`, and wait until the topic's records are final. Only

@@ -31,7 +31,7 @@ _SIGNS: Final = (
 
 class ClosedTopic(NamedTuple):
     """`denied`: the principals of the topic's temporary ACLs. `plan`: the stopped plan, if the journal has it.
-    `entry`: of an unfinished restore that the settings do not show."""
+    `entry`: of an unfinished restore from a backup."""
 
     name: str
     configs: Mapping[str, str]

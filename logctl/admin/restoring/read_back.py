@@ -22,7 +22,7 @@ from logctl.wire.records import LOG_APPEND_TIME, BatchHeader, read_header
 _LOOK_EVERY_S: Final = 5.0
 _SPREAD_S: Final = 0.25
 """The time in which the restore's own change of settings reaches every broker."""
-_PAUSE_TOOL: Final = "pause the tool that manages the topic's settings, such as Strimzi's topic operator or Terraform"
+PAUSE_TOOL: Final = "pause the tool that manages the topic's settings, such as Strimzi's topic operator or Terraform"
 
 
 class RecordsAltered(OperationFailed):
@@ -63,22 +63,25 @@ class SettingsWatch:
         if self._next_look.expired:
             self.check()
 
-    def explain(self, error: LogctlError) -> bool:
-        """Name the changed settings in any error of the restore, and return whether there are any."""
+    def explain(self, error: LogctlError) -> None:
+        """Name the changed settings in any error of the restore."""
         with suppress(LogctlError):
             self._changes = self._changes or self._read_changes(Deadline(_LOOK_EVERY_S))
         if self._changes:
             error.message += f"; another client has changed {', '.join(self._changes)} during the restore"
-            error.args, error.hint = (error.message,), "; ".join(filter(None, (_PAUSE_TOOL, error.hint)))
-        return bool(self._changes)
+            error.args, error.hint = (error.message,), "; ".join(filter(None, (PAUSE_TOOL, error.hint)))
 
     def _read_changes(self, deadline: Deadline) -> list[str]:
-        present = effective_settings(self._cluster, self._name, deadline)
-        return [
-            f"{name} from {self.values.get(name, 'unset')} to {present.get(name, 'unset')}"
-            for name in self._watched
-            if present.get(name) != self.values.get(name)
-        ]
+        return setting_changes(self._watched, self.values, effective_settings(self._cluster, self._name, deadline))
+
+
+def setting_changes(names: Iterable[str], earlier: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    """Return a phrase with both values for each of these settings that has changed."""
+    return [
+        f"{name} from {earlier.get(name, 'unset')} to {present.get(name, 'unset')}"
+        for name in names
+        if present.get(name) != earlier.get(name)
+    ]
 
 
 def has_other_timestamps(

@@ -1,4 +1,4 @@
-"""Declares the unfinished restores that their topics' settings do not show (`interim.py`), beside the journal."""
+"""Declares the unfinished restores beside the journal."""
 
 from __future__ import annotations
 
@@ -38,10 +38,22 @@ RESTORE_ENTRIES: Final = DeclarationStore(
 
 
 def unfinished_restores(cluster: Cluster, deadline: Deadline) -> dict[str, RestoreEntry]:
-    """Return the declared entries whose topics still exist, by name. Reads no backup store."""
+    """Return the declared entries whose topics still exist, by name, without the final changes that have been made.
+    Reads no backup store."""
     entries = RESTORE_ENTRIES.readable(cluster)
-    topics = observe_topics(cluster, SnapshotRequest(tuple(entries)), deadline).topics if entries else {}
-    return {name: entry for name, entry in entries.items() if name in topics and topics[name].id_text == entry.topic_id}
+    topics = observe_topics(cluster, SnapshotRequest(tuple(entries), configs=True), deadline).topics if entries else {}
+    return {
+        name: _with_pending_changes(entry, topics[name].configs)
+        for name, entry in entries.items()
+        if name in topics and topics[name].id_text == entry.topic_id
+    }
+
+
+def _with_pending_changes(entry: RestoreEntry, configs: Mapping[str, str] | None) -> RestoreEntry:
+    pending = {
+        name: value for name, value in entry.final_changes.items() if configs is None or configs.get(name) != value
+    }
+    return entry._replace(final_changes=pending)
 
 
 def topics_with_interim_settings(cluster: Cluster, deadline: Deadline) -> set[str]:

@@ -23,6 +23,7 @@ from logctl.admin.restoring.writer import new_producer
 from logctl.admin.topics import changes
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.producing.producer import _NOT_APPENDED
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
 from logctl.wire.records import NewRecord
@@ -154,7 +155,7 @@ def test_no_record_is_acknowledged_after_the_last_save_and_a_failed_deletion_reo
 
 
 @ONE_NODE
-def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, target, deletion):
+def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, target, deletion, monkeypatch):
     def run(*words):
         return run_command(*words, "--context", "saving", stdin=b"a\n")
 
@@ -166,7 +167,10 @@ def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, tar
     clone = run("topic", "clone", target.name, f"{target.name}-clone", "--dry-run", "-o", "json").json
     assert exported() == clone["steps"][0]["arguments"]["configs"] == OWN
     assert "is closed for its deletion" in run("topic", "describe", target.name).err
-    refused = run("record", "produce", target.name, "--timeout", "5s").err
+    retried = _NOT_APPENDED - {KafkaError.NOT_ENOUGH_REPLICAS}  # the first refusal stands for the delivery timeout
+    monkeypatch.setattr("logctl.client.producing.producer._NOT_APPENDED", retried)
+    monkeypatch.setattr("logctl.cli.record.producing._SETTINGS_TIMEOUT_S", PATIENCE_S)
+    refused = run("record", "produce", target.name).err
     assert "is closed for its deletion" in refused
     assert "min.insync.replicas" not in refused
     health = run("cluster", "health", "closed-topics", "-o", "json")
@@ -176,3 +180,36 @@ def test_a_killed_deletion_is_explained_and_can_be_given_up(logctl, cluster, tar
     assert run_command(*shlex.split(cause["remedies"][-1]["command"])[1:], "-y").code == 0
     cluster.barrier.wait()
     assert (target.write(), exported()) == (None, OWN)
+
+
+@ONE_NODE
+@pytest.mark.parametrize("is_waiting", [True, False])
+def test_a_deletion_stops_if_another_client_reopens_the_topic(
+    logctl, cluster, target, deletion, is_waiting, monkeypatch
+):
+    setting = "flush.ms" if cluster.name == OURS else "max.message.bytes"
+
+    def reopen():
+        logctl("config", "set", "--topic", target.name, f"{setting}=5000", "-y")
+        cluster.barrier.wait()
+        assert target.write(b"late") is None
+
+    def reopen_and_wait(*arguments):
+        reopen()
+        await_last_records(*arguments)
+        pytest.fail("the wait has not noticed the change")
+
+    def close_and_reopen(*arguments):
+        closed = shut_out_producers(*arguments)
+        reopen()
+        return closed
+
+    if is_waiting:
+        monkeypatch.setattr(topic_closing, "await_last_records", reopen_and_wait)
+    else:
+        monkeypatch.setattr("logctl.services.backup.admin.deletions.shut_out_producers", close_and_reopen)
+    stopped = run_in_process(*deletion)
+    assert (stopped.code, f"by changing {setting} from" in stopped.err) == (1, True), stopped.err
+    cluster.barrier.wait()
+    [topic] = logctl("topic", "describe", target.name, "-o", "json").json["topics"]
+    assert (topic["configs"], target.values()) == (OWN | {setting: "5000"}, [b"late"])

@@ -1,5 +1,6 @@
 """A restore sets only what its records need, notices other clients' changes, and can be finished on any machine."""
 
+import re
 import shlex
 from contextlib import closing, contextmanager
 from unittest.mock import patch
@@ -15,6 +16,7 @@ from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, only
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import UNFINISHED_SIGN
 from logctl.client.deadline import now_ms
+from logctl.client.producing.batch_sender import MAX_IN_FLIGHT
 from logctl.common.errors import OperationFailed
 from logctl.services.backup.admin import restore_settings
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
@@ -160,14 +162,18 @@ def test_a_changed_setting_fails_the_restore_and_is_named(site, cluster):
 
 @ONE_NODE
 def test_replaced_timestamps_fail_the_restore(site, cluster):
-    site.lose(APPEND_TIME)
+    site.lose("max.message.bytes=800", later=APPEND_TIME, keys="a" * 30)  # each record is a batch
     with between_partitions(lambda: site.alter(*APPEND_TIME.split("="))):
         error = site(site.restore, 1).err
     assert "has replaced the timestamps" in error
     assert "from CreateTime to LogAppendTime" in error
     if cluster.name == OURS:
+        written = len(site.state()[1][1])
         site("topic delete @ -y")
-    site(site.restore)
+        site(site.restore)
+    else:
+        [written] = re.findall(r"partition 1 of topic \S+ keeps (\d+) aborted record", site(site.restore).err)
+    assert int(written) <= MAX_IN_FLIGHT + 1
     assert site.state() == site.saved
 
 
@@ -211,7 +217,29 @@ def test_a_finished_restore_of_the_first_records_is_not_continued(site):
     site(site.restore, 5, "second")
 
 
-@only(APACHE)
+@only(OURS)
+def test_a_killed_restore_stays_unfinished_when_another_client_reverts_the_settings(site):
+    site.lose()
+    site.crash()
+    site(f"config unset --topic @ {' '.join(site.settings())} -y", machine="reconciler")
+    assert len(site.causes()) == 1
+    assert "unfinished restore" in site(site.save, machine="job").err
+    site(site.restore, machine="second")
+    assert site.state() == site.saved
+
+
+@ONE_NODE
+def test_the_first_machine_claims_no_work_that_another_machine_has_done(site):
+    site.lose(APPEND_TIME)
+    site.crash()
+    site(site.restore, machine="second")
+    assert "interim" not in str(site.causes())
+    repeated = site(site.restore)
+    assert "already has the backup's 6 records" in repeated.out + repeated.err
+    assert site.causes() == []
+
+
+@ONE_NODE
 def test_health_shows_how_to_give_up(site):
     site.lose(APPEND_TIME)
     site.crash()
@@ -226,7 +254,10 @@ def test_health_shows_how_to_give_up(site):
 @only(APACHE)
 def test_a_restore_with_the_interim_settings_of_0_6_0_is_finished(site):
     site.lose("cleanup.policy=compact")
-    with patch("logctl.services.backup.admin.restore_topic.SettingsChoice.interim") as interim:
+    with (
+        patch("logctl.services.backup.admin.restore_topic.SettingsChoice.interim") as interim,
+        patch.object(RestoreLedger, "begin"),
+    ):
         interim.return_value = UNFINISHED_SIGN
         site.crash()
     site(site.restore.removesuffix(" -y"), machine="second")

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from logctl.admin.journal.history import JournalledPlan
     from logctl.admin.restoring.left_closed import ClosedTopic
 
+_FINAL_FIRST: Final = "to give up, first set the final settings"
 _ONLY_SAVED: Final = "the topic's newest records are then only in the backup"
 
 
@@ -46,7 +47,7 @@ def closed_topic_cause(topic: ClosedTopic) -> Cause:
             remedies.insert(0, read_remedy(f"finish the {purpose}", ["audit", "resume", own.plan_id]))
         if topic.entry or has_interim_settings(topic.configs):
             hints.append(f"if producers have written meanwhile, stop them and run `{restore.replace_command}`")
-    if topic.entry:
+    if topic.entry and not has_interim_settings(topic.configs):
         hints.append("if another machine has finished the restore, only end it here with --give-up")
     if topic.marker and not topic.marker.purpose:
         hints.append(
@@ -106,9 +107,10 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
     if topic.marker and not topic.marker.purpose:
         label += " with the brokers' defaults"
     if is_interim and final_changes:
-        label, changes = "give up, and use the topic with its final settings", {**changes, **final_changes}
+        label = _FINAL_FIRST if topic.entry else "give up, and use the topic with its final settings"
+        changes = {**changes, **final_changes}
     elif topic.entry:
-        label, changes = "to give up, first set the final settings", {**changes, **topic.entry.final_changes}
+        label, changes = _FINAL_FIRST, {**changes, **topic.entry.final_changes}
     if is_interim and restore.replaces:
         label += f" ({_ONLY_SAVED})"
     elif is_interim and not final_changes:
@@ -122,7 +124,7 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
     if topic.denied:
         denials = {"deny_principal": list(topic.denied), "deny_host": ["*"], "operation": ["write"]}
         yield change_remedy("give up, and remove the temporary ACLs", "acl revoke", topic=[topic.name], **denials)
-    if is_interim and not final_changes:
+    if is_interim and not final_changes and not topic.entry:
         yield _settings_template(topic)
     if topic.entry:
         label = "give up, and use the topic as it is" + (f" ({_ONLY_SAVED})" if restore.replaces else "")

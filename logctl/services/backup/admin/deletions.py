@@ -23,6 +23,7 @@ from logctl.admin.listings.wording import join_names
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
+    check_still_closed,
     closing_obstacles,
     replace_settings,
     shut_out_producers,
@@ -46,7 +47,7 @@ from logctl.common.errors import (
     Unsupported,
 )
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
-from logctl.wire.closed_topics import is_restoring
+from logctl.wire.closed_topics import SEAL_SETTINGS, is_restoring
 
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
@@ -162,6 +163,8 @@ class _Saving:
     def __init__(self, session: Session, saved: SavedDeletion) -> None:
         self._session, self._saved, self._name = session, saved, saved["name"]
         self._before_closing: Topic | None = None
+        self._closed: Topic | None = None
+        self._own: Mapping[str, str] = {}
 
     def events(self) -> Iterator[Event]:
         from logctl.services.backup.admin.create import CreateArguments, PointRun
@@ -175,6 +178,8 @@ class _Saving:
                 if is_first and saved.get("closes"):
                     self._close(run.source.topics[name]["configs"])
                 now = ranges(session.cluster, run.ranges, False, session.deadline)
+                if self._closed:
+                    check_still_closed(session.cluster, self._closed, session.deadline)
                 if all(now[place].end <= end for place, (_, end) in run.ranges.items()):
                     break
             else:
@@ -192,9 +197,9 @@ class _Saving:
         topic = awaited_topic(cluster, self._name, deadline)
         if (marker := closing_of(cluster, topic)) and not marker.purpose:  # sealed by another machine
             record_seal(cluster, topic, "deletion", saved_configs)
-        self._before_closing = topic
+        self._before_closing, self._own = topic, own_settings(cluster, topic)
         try:
-            shut_out_producers(cluster, self._name, "deletion", deadline)
+            self._closed = shut_out_producers(cluster, self._name, "deletion", deadline)
         except (AccessDenied, Unsupported) as error:
             self._session.front_end.warn(f"{error.message}; {_LOST}")
 
@@ -208,12 +213,17 @@ class _Saving:
                 self._name
             )
             if topic and topic.topic_id == self._before_closing.topic_id:
-                wanted = before if is_restoring(before) else own_settings(cluster, topic)
+                wanted = before if is_restoring(before) else self._without_seal(own_settings(cluster, topic))
                 replace_settings(cluster, topic, wanted, deadline)
         except LogctlError as error:
             self._session.front_end.warn(
                 f"topic {self._name} may still be closed to producers: {error.message}; run `logctl cluster health`"
             )
+
+    def _without_seal(self, configs: Mapping[str, str]) -> dict[str, str]:
+        """Return the settings without the rest of a seal of which another client has changed a part."""
+        left = {name: self._own.get(name) for name, value in SEAL_SETTINGS.items() if configs.get(name) == value}
+        return {name: value for name, value in {**configs, **left}.items() if value is not None}
 
 
 def _not_saved(error: LogctlError) -> OperationFailed:

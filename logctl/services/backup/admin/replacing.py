@@ -38,7 +38,7 @@ def refuse_producers(session: Session, topic: Topic, partition_count: int, prote
     elif protection.by_brokers or protection.denied:
         return
     else:
-        reason = "this cluster cannot keep them out during the restore"
+        reason = f"{protection.obstacle} during the restore"
     before = partition_ranges(session, topic)
     session.deadline.at_least(_WATCH_S).pause(_WATCH_S)
     if [end for _, end in partition_ranges(session, topic)] != [end for _, end in before]:

@@ -9,8 +9,10 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.interim import is_compacting
+from logctl.admin.restoring.other_producers import batches_between
 from logctl.admin.restoring.read_back import SettingsWatch
 from logctl.admin.restoring.target import TargetRecords, other_records
 from logctl.admin.restoring.writer import PartitionAppender, new_producer
@@ -18,6 +20,7 @@ from logctl.client.positions import list_offsets
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.admin.restore_target import RestoreNote, partition_ranges, used_topic
+from logctl.wire.records import read_header
 from logctl.wire.special_timestamps import LATEST
 
 _PROGRESS_S: Final = 0.2
@@ -71,6 +74,7 @@ class TopicCopy:
         note, compared = RestoreNote(self._topic), {}
         for number in range(len(self.ranges)):
             compared[number] = yield from self._compare(number)
+            self._warn_of_aborted(number, compared[number].count)
         keep_going(self._session)
         producer_id, epoch = note.fields.get("producer") or new_producer(self._cluster, self._deadline)
         note.save(producer=(producer_id, epoch))
@@ -108,6 +112,20 @@ class TopicCopy:
             present.expect(batch)
             yield from self._progress("compared partition", number, len(batch.data))
         return present
+
+    def _warn_of_aborted(self, number: int, committed: int) -> None:
+        """Warn if a partition that is to be continued has more records than the committed records."""
+        place, held = (self._topic.name, number), self.ranges[number]
+        if not self._watch or held.end - held.first <= committed + 1:  # a transaction's marker takes an offset
+            return
+        headers = map(read_header, batches_between(self._cluster, place, held, self._deadline))
+        total = sum(header.count for header in headers if not header.is_control and header.base_offset < held.end)
+        if total > committed:
+            self._cluster.warn_operator(
+                f"partition {number} of topic {place[0]} keeps {counted(total - committed, 'aborted record')} from "
+                "an earlier attempt, which read_uncommitted consumers (the Java default) get besides the restored "
+                "records; for a topic without them, delete the topic and restore it again"
+            )
 
     def _progress(self, noun: str, number: int, size_bytes: int) -> Iterator[Event]:
         self._done_bytes = min(self._done_bytes + size_bytes, self._total_bytes)

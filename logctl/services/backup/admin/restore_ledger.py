@@ -1,4 +1,4 @@
-"""Records that a restore is unfinished, where the topic's settings do not show that.
+"""Records that a restore is unfinished. A topic's settings are not enough, because other tools revert them.
 
 The record is kept in two places, because neither reaches every reader. A declaration reaches this machine, or a team
 with a shared journal. An event in the store reaches the backup jobs and the restores of other machines. The highest
@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.unfinished import RESTORE_ENTRIES, RestoreEntry
 from logctl.client.deadline import now_ms
 from logctl.client.routing import Cluster
@@ -33,19 +34,22 @@ class RestoreLedger:
         return any(topic.topic_id) and any(event.is_end for event in self._last_events([topic]).values())
 
     def begin(self, topic: Topic, final_changes: Mapping[str, str | None]) -> None:
-        """Record that the topic is incomplete. A failed write only warns."""
+        """Record that the topic is incomplete. A failed write only warns, unless the settings show the restore."""
+        warnings = []
         serial = max([now_ms(), *(event.serial + 1 for event in self._last_events([topic]).values())])
         try:
             RESTORE_ENTRIES.add(self._cluster, [RestoreEntry(topic.name, topic.id_text, serial, final_changes)])
         except LogctlError as error:
-            self._cluster.warn_operator(f"health will not report an interruption of this restore: {error.message}")
+            warnings.append(f"health will not report an interruption of this restore: {error.message}")
         try:
             write_event(self._objects, self._folder(topic), topic.name, RestoreEvent(serial, is_end=False))
         except LogctlError as error:
-            self._cluster.warn_operator(
+            warnings.append(
                 f"pause the backups of topic {topic.name} until its restore ends, because the store cannot record "
                 f"that the topic is incomplete: {error.message}"
             )
+        for warning in () if has_interim_settings(topic.configs or {}) else warnings:
+            self._cluster.warn_operator(warning)
 
     def end(self, topic: Topic) -> None:
         """End the topic's entry, if there is any. Raises LogctlError if an entry stays."""

@@ -204,20 +204,15 @@ class _TopicRestore:
         """Wait for the interim settings, record the restore as unfinished, and watch the settings from then on."""
         self._is_unfinished = True
         topic = self._await_settings({name: configs[name] for name in RECORD_SETTINGS if name in configs})
-        self._record_beginning(topic)
+        final = final_changes(self._arguments)
+        self._ledger.begin(topic, {name: final.get(name) for name in self._interim})
         self._watch = SettingsWatch(self._cluster, topic, self._deadline, self._arguments["topic"]["configs"])
-
-    def _record_beginning(self, topic: Topic) -> None:
-        if not has_interim_settings(topic.configs or {}):
-            final = final_changes(self._arguments)
-            self._ledger.begin(topic, {name: final.get(name) for name in self._interim})
 
     def _name_changed_settings(self, error: LogctlError) -> None:
         """End the watch of the settings, and add what another client has changed to the error."""
         watch, self._watch = self._watch, None
-        if watch and watch.explain(error) and has_interim_settings(self._interim):
-            with suppress(LogctlError):  # that client may have removed the sign of an unfinished restore
-                self._record_beginning(awaited_topic(self._cluster, self._name, self._deadline))
+        if watch:
+            watch.explain(error)
 
     def _read_back(self, topic: Topic, copy: TopicCopy, partitions: Sequence[RestoredPartition]) -> int:
         """Check the offsets and the settings, and return how many offsets the topic's planned retention has deleted."""
@@ -313,7 +308,10 @@ class _TopicRestore:
                 end_offsets=[partition.appender.end_offset for partition in partitions],
             )
         records = counted(sum(partition.records.count for partition in partitions), "record")
-        return f"restored {records} and the offsets of {counted(len(groups.names), 'group')} to topic {self._name}"
+        offsets = f"the offsets of {counted(len(groups.names), 'group')}"
+        if not was_unfinished:
+            return f"topic {self._name} already has the backup's {records}; restored {offsets}"
+        return f"restored {records} and {offsets} to topic {self._name}"
 
     def _suspend_compaction(self, topic: Topic) -> None:
         """Admit records without a key. The preview has read only the first batch of each partition."""

@@ -127,7 +127,7 @@ class SettingsChoice:
         lacks_keys: bool = False,
     ) -> dict[str, str]:
         """Return the settings that the records need, and the margins that the cluster has validated. Raises the
-        cluster's refusal of a needed setting."""
+        cluster's refusal of a needed setting, or of the change that takes the setting back."""
         values = {**self._defaults, **final}
         # A replaced topic's records may lack keys, but some hosted clusters never change `delete` to `compact,delete`.
         needs_deletion = lacks_keys or (trims and (self._validates or not is_expiring(values)))
@@ -139,7 +139,13 @@ class SettingsChoice:
                 "ask the cluster's administrator to allow that, or restore into another cluster"
             )
             raise error
-        for name, value in margin_settings(facts, values).items() if self._validates else ():
+        margins = margin_settings(facts, values) if self._validates else {}
+        if denial := _change_denial(self._session, self._name, interim | margins):
+            if not interim:
+                return {}
+            denial.hint = _needs_right(self._name, interim)
+            raise denial
+        for name, value in margins.items():
             if not self._refusal({**final, **interim, name: value}):
                 interim[name] = value
         return interim
@@ -204,6 +210,8 @@ def _comeback_warnings(session: Session, topic: Topic) -> Iterator[str]:
             f"topic {name} could not come back whole, because its records need {settings_text(needed)}: "
             f"{error.message}{advice}"
         )
+    elif _change_denial(session, name, interim := needed_settings(facts, values)):
+        yield f"you could not undo this deletion: {_needs_right(name, interim)}"
 
 
 def _present_facts(session: Session, topic: Topic, values: Mapping[str, str]) -> RecordFacts:
@@ -241,8 +249,28 @@ def _change_refusal(session: Session, name: str, changes: Mapping[str, str | Non
     return _first(error for error in refusals.values() if not isinstance(error, AccessDenied))
 
 
+def _change_denial(session: Session, name: str, configs: Mapping[str, str]) -> LogctlError | None:
+    """Return the error if the user may not change these settings of a topic, which need not exist yet."""
+    if not configs or not may_validate(session.cluster, session.deadline):
+        return None
+    refusals = alter_settings(session.cluster, {Entity("topic", name): configs}, session.deadline, True)
+    return _first(error for error in refusals.values() if isinstance(error, AccessDenied))
+
+
+def _needs_right(name: str, interim: Mapping[str, str]) -> str:
+    return (
+        f"topic {name} needs {settings_text(interim)} while its records are written, and the change back needs "
+        f"alter-configs on the topic; get that right, or keep the values: run `logctl backup restore` with "
+        f"--topic {name} {_config_options(interim)}"
+    )
+
+
+def _config_options(configs: Mapping[str, str]) -> str:
+    return " ".join(f"--config {name}={value}" for name, value in configs.items())
+
+
 def _without_oldest(limits: Mapping[str, str]) -> str:
-    options = " ".join(f"--config {name}={value}" for name, value in limits.items())
+    options = _config_options(limits)
     return f"`logctl backup restore` with {options} restores the topic, and lets the oldest records expire"
 
 

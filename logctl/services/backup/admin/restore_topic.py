@@ -158,7 +158,7 @@ class TopicPlanner:
             consumers.check_plan(self._existing, is_copy=self._name != self._source["topic"])
         except Declined as error:
             if not (protection.by_brokers or protection.denied):
-                error.hint += f". Also stop the producers of topic {self._name}, which this cluster cannot keep out"
+                error.hint += f". Also stop the producers of topic {self._name}: {protection.obstacle}"
             raise
 
     def _plan_of(self, arguments: RestoreArguments) -> Plan:

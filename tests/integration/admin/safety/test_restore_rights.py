@@ -1,0 +1,56 @@
+"""The undo of a deletion by a user who may create and write a topic, but may not change its settings."""
+
+import pytest
+from support.clusters.scram_node import scram_node
+from support.command_runner import run_command
+
+LOGIN = "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=ann", "sasl.password=env:P"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with scram_node(tmp_path_factory.mktemp("node"), {"super.users": "User:ANONYMOUS"}) as node:
+        rights = " ".join(f"--operation {name}" for name in ("create", "delete", "read", "write", "describe-configs"))
+        for line in (
+            "user create ann --password env:P",
+            f"acl grant --principal User:ann --topic * {rights}",
+            "acl grant --principal User:bob --cluster --operation describe",
+        ):
+            done = node.logctl(*line.split(), "-y", P="plum")
+            assert not done.code, done.err
+        yield node
+
+
+@pytest.fixture
+def ann(node, tmp_path, monkeypatch):
+    def run(line, code=0):
+        done = run_command(*line.split(), env=variables, stdin=b"record\n")
+        assert done.code == code, done.err
+        return done
+
+    monkeypatch.setattr("logctl.admin.restoring.guard._WATCH_S", 0.001)
+    variables = {"HOME": str(tmp_path), "P": "plum"}
+    (tmp_path / "store").mkdir()
+    run(f"context add ann -b {node.login_address} -X {' -X '.join(LOGIN)} --backup-store {tmp_path}/store")
+    variables["LOGCTL_CONTEXT"] = "ann"
+    return run
+
+
+def lose(ann, name, setting):
+    ann(f"topic create {name} --config {setting}")
+    ann(f"record produce {name}")
+    return ann(f"topic delete {name} -y")
+
+
+def test_a_margin_that_could_not_be_taken_back_is_left_out(ann):
+    lose(ann, "brief", "retention.ms=1h")
+    assert "you need describe on the cluster to keep them out" in ann("audit undo last -y").err
+    assert ann("topic describe brief -o json").json["topics"][0]["configs"] == {"retention.ms": "3600000"}
+
+
+def test_a_needed_setting_that_could_not_be_taken_back_is_refused_in_the_preview(ann):
+    options = "--topic stamped --config message.timestamp.type=CreateTime"
+    deletion = lose(ann, "stamped", "message.timestamp.type=LogAppendTime")
+    assert options in ann("audit undo last --dry-run", 8).err
+    assert "you could not undo" in deletion.err
+    ann(f"backup restore {options} -y")
