@@ -139,6 +139,8 @@ def _keyed(incident: Item) -> list[tuple[str, Item]]:
     has_begun = any(remedy.get("is_done") for remedy in incident["remedies"])
     offered = [remedy for remedy in incident["remedies"] if remedy.get("is_offered", True)]
     offered.sort(key=lambda remedy: (remedy.get("is_done", False), has_begun and not remedy["change"]))
+    if [remedy["change"] for remedy in offered[1:3]] == ["record copy", "group reset"]:
+        offered[1], offered[2] = offered[2], offered[1]  # the keys are the same as on the record
     return list(zip(chain(REMEDY_KEYS, repeat("")), offered, strict=False))
 
 

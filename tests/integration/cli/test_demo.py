@@ -120,7 +120,7 @@ def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
             [health] = watch(session.renewed()).items
             stalls = (cause for cause in health["causes"] if cause["name"] == "group-stalled group fraud")
             shown[:] = [remedy for cause in stalls for remedy in cause["remedies"]]
-            return len(shown) == 3 and "49,90" in logctl(cluster, shown[0]["command"]).out
+            return len(shown) == 4 and "49,90" in logctl(cluster, shown[0]["command"]).out
 
         def committed():
             [group] = logctl(cluster, "group lag fraud -o json").json["groups"]
@@ -129,7 +129,7 @@ def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
         shown = []
         wait_until(stands_at_poison, "the group to stall at the poison record")
         record = shown[0]["record"]
-        assert logctl(cluster, shown[1]["command"] + " -y").code == 0
+        assert [logctl(cluster, remedy["command"] + " -y").code for remedy in shown[1:3]] == [0, 0]
         wait_until(lambda: committed() > record["offset"] + 1, "the consumer to go on")
 
         cluster.stage("broker")

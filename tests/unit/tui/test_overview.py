@@ -17,6 +17,7 @@ from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.data.trends import GROUP_LAG, TOPIC_WRITES
 from logctl.tui.panes.layout import LEAST_CHART_LINES
+from logctl.tui.screens.causes import remedy_actions
 from logctl.tui.screens.messages import Messages
 from logctl.tui.screens.overview import Overview
 from logctl.tui.screens.readers import reader_item
@@ -192,7 +193,12 @@ def test_problems_fit_their_lines_and_their_counts_add_up(monkeypatch):
 def test_the_record_of_a_stalled_group_has_the_key_that_skips_it(store):
     show = read_remedy("show", ["record", "consume"], {"topic": "orders", "partition": 4, "offset": 80})
     skip = change_remedy("skip", "group reset", groups=["fraud"], topic=["orders:4"], to_offset=81)
-    put_health(store, causes=[{**STALLED, "remedies": [show, skip, set_aside_remedy("orders", 4, 80)]}])
+    stalled = {**STALLED, "remedies": [show, set_aside_remedy("orders", 4, 80), skip]}
+    assert {action.changes: action.key for action in remedy_actions(stalled)[1:]} == {
+        RESET: "h",
+        ("record", "copy"): "H",
+    }
+    put_health(store, causes=[stalled])
     view = Messages(store, "orders:4@80")
     keys = [
         [action.key for action in view.actions_for({"partition": 4, "offset": offset}) if action.changes == RESET]

@@ -156,10 +156,10 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     if verdict.progress in STALL_ADVICE:
         remedies = [_show_members(backlog)]
     elif verdict.blames_record and entry.oldest_offset is not None and not entry.is_shared:
+        remedies.append(set_aside_remedy(entry.topic, entry.partition, entry.oldest_offset))
         remedies.append(
             _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
         )
-        remedies.append(set_aside_remedy(entry.topic, entry.partition, entry.oldest_offset))
         if backlog.members:
             hint += (
                 "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "

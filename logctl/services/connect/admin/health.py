@@ -96,8 +96,8 @@ def _record_cause(finding: HealthFinding, failure: RecordFailure) -> Cause:
         else:
             hint += "; or skip the record, and then restart the connector"
             target = {"groups": [failure.group], "topic": [f"{topic}:{number}"], "to_offset": offset + 1}
-            remedies.append(change_remedy("skip the record", "group reset", **target))
             remedies.append(set_aside_remedy(topic, number, offset))
+            remedies.append(change_remedy("skip the record", "group reset", **target))
     dead_letters = f"dlq-{re.sub(r'[^A-Za-z0-9._-]', '-', name)}"[:249]
     settings = {
         "errors.tolerance": "all",

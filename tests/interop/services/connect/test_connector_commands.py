@@ -295,7 +295,7 @@ def test_a_sink_that_fails_on_a_record_skips_it_or_gets_a_dead_letter_topic(logc
     worker.logctl("connector", "resume", "picky")  # the task fails before or after the command ends
     wait_until(lambda: listed(logctl, "picky")["failed"], "the failure", PATIENCE_S)
     logctl("connector", "restart", "picky", "--failed", code=1)
-    show, skip, set_aside, _ = cause()["remedies"]
+    show, set_aside, skip, _ = cause()["remedies"]
     assert show["record"] == {"topic": "mixed", "partition": 0, "offset": 0}
     apply(set_aside)
     assert on_brokers("record", "consume", "mixed-dlt") == "no json\n"

@@ -44,7 +44,7 @@ def test_a_stalled_group_leads_to_its_record():
     [cause] = causes(backlogs=[backlog("stalled", blames_record=True)])
     assert cause["detail"] == "at orders:1 offset 5,078, 1,000 records unread (+4/s)"
     assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
-    assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
+    assert commands(cause)[2] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
     assert "a group with members cannot be reset" in cause["hint"]
 
 
@@ -67,7 +67,7 @@ def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
 
 def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
     [cause] = causes(backlogs=[backlog("stalled", blames_record=True, offset=5079)])
-    assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
+    assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][2]["arguments"]["to_offset"]) == (5079, 5080)
     assert labels(causes(backlogs=[backlog("stalled", blames_record=True, offset=None)])[0]) == [
         "show the next unread record",
         "show the group's history",
@@ -89,7 +89,7 @@ def test_a_group_without_members_waits_for_consumers_not_for_a_skip():
 
 def test_a_group_name_stays_one_argument():
     [cause] = causes(backlogs=[backlog("stalled", name="--all; rm x", blames_record=True)])
-    assert shlex.split(commands(cause)[1])[-2:] == ["--", "--all; rm x"]
+    assert shlex.split(commands(cause)[2])[-2:] == ["--", "--all; rm x"]
 
 
 @pytest.mark.parametrize(
