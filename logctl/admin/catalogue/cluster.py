@@ -219,8 +219,8 @@ def health(
     mirror, and `tier` if it has tiered storage.
 
     Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check that
-    you named or the consumer groups could not be read. With --wait, exits with 6 if the cluster does not become healthy
-    in time.
+    you named (with --fail-on, for any check) or the consumer groups could not be read. With --wait, exits with 6 if the
+    cluster does not become healthy in time.
     """
     from logctl.admin.health.causes.rounds import HealthRounds
     from logctl.admin.health.findings import HealthThresholds

@@ -20,6 +20,7 @@ from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Unreachable
 from logctl.wire import errors
+from logctl.wire.messages.describe_log_dirs import DescribeLogDirsResponse
 from logctl.wire.messages.describe_quorum import (
     DescribeQuorumResponse,
     DescribeQuorumResponsePartitionData,
@@ -206,6 +207,19 @@ def test_groups_that_cannot_be_read_make_health_incomplete(scripted: ScriptedClu
     done = logctl(scripted, "cluster", "health", "-o", "json")
     assert (done.code, document(done)["complete"]) == (code, False)
     assert "Not all consumer groups were checked" in done.out
+
+
+@pytest.mark.parametrize(
+    ("api", "response", "ending"),
+    [("DescribeLogDirs", DescribeLogDirsResponse, " not permitted)"), ("ListGroups", ListGroupsResponse, " checks")],
+)
+def test_a_missing_right_does_not_pass_fail_on(scripted: ScriptedCluster, api, response, ending) -> None:
+    scripted.answer("ListGroups", lambda request, version: ListGroupsResponse())
+    scripted.answer(api, lambda request, version: response(error_code=errors.CLUSTER_AUTHORIZATION_FAILED))
+    for flags, code, state in ((("--fail-on", "warning"), 4, "partly unchecked"), ((), 0, "healthy")):
+        done = logctl(scripted, "cluster", "health", *flags)
+        headline = done.out.splitlines()[0]
+        assert (done.code, f" is {state}: " in headline, headline.endswith(ending)) == (code, True, True), done.out
 
 
 def test_an_allowed_delay_is_set_listed_and_removed(scripted: ScriptedCluster) -> None:

@@ -184,7 +184,9 @@ def _verdict_line(item: Mapping[str, Any], *, on_terminal: bool) -> str:
     """Return the first line. Scripts read the verdict from a piped line, so that line names no other severity."""
     size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
     muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
-    figures = f"{size}, {counted(len(item['checks']), 'check')}{muted}"
+    denied = sum(len(cause["effects"]) for cause in item["causes"] if cause["kind"] == "not-permitted")
+    left_out = f" ({denied:,} not permitted)" if denied else ""
+    figures = f"{size}, {counted(len(item['checks']), 'check')}{left_out}{muted}"
     has_gaps = item["verdict"] == "healthy" and any(map(is_unchecked, item["causes"]))
     status = "partly unchecked" if has_gaps else item["verdict"]
     count = sum(map(needs_attention, item["causes"]))

@@ -38,9 +38,15 @@ class HealthRounds:
         """Read a round. The view's `observed` is the round's evidence."""
         report, causes = self._read(session)
         outcome, unread = self._outcome(report, causes), _unread(report, self._causes.evidence)
-        item = health_item(report, self._monitor.checks, with_target_flags(causes, session.target))
         denied = {found.check: found.obstacle for found in report.findings if found.missing_right and found.obstacle}
-        errors = denied if self._has_named_checks else {} if self._waits and not self._fails_on_warning else unread
+        errors = denied if self._has_named_checks else {} if self._waits else unread
+        if self._fails_on_warning and (evidence := self._causes.evidence):  # a missing right may hide a warning
+            errors = unread = {**unread, **denied, **evidence.unread}
+            causes = [
+                {**cause, "unchecked_since_ms": evidence.now_ms} if cause["kind"] == "not-permitted" else cause
+                for cause in causes
+            ]
+        item = health_item(report, self._monitor.checks, with_target_flags(causes, session.target))
         view = HEALTH.view([item], errors if outcome == "ok" else {}, cluster_id=report.view.cluster_id)
         shown = view if self._has_named_checks else folded(view, report.findings)
         return shown._replace(outcome=outcome, reported_errors=unread, observed=self._causes.evidence)
