@@ -36,7 +36,9 @@ def _run(session: Session, read: Poll, given: Mapping[str, Any], layout: output.
     from logctl.security.secret_sources import is_reference
 
     sources, checks, interval = given["notify"], given["checks"] or (), given["watch"]
-    if not sources or any("://" in check for check in checks):  # the error of an unknown check would quote the URL
+    if not sources:
+        raise UsageError("--notify-test needs --notify", "for example: --notify env:CHAT_URL --notify-test")
+    if any("://" in check for check in checks):  # the error of an unknown check would quote the URL
         raise UsageError("each URL needs its own --notify", "for example: --notify env:CHAT_URL --notify env:MAIL_URL")
     if not given["notify_test"] and (not interval or given["wait"]):
         raise UsageError("--notify needs --watch, without --wait", "use --watch 30s, or --notify-test to try the URL")

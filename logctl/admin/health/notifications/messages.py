@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.health.causes.incidents import identity
 from logctl.admin.health.causes.model import UNCHECKED_MARK
-from logctl.admin.health.notifications.problems import ProblemEvent
+from logctl.admin.health.notifications.problems import ProblemEvent, offers_skip, problem_key, stalled_record
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import iso_time
 from logctl.admin.listings.wording import counted
@@ -16,7 +15,7 @@ _DETAILED: Final = 5
 _NAMED: Final = 50
 _PROSE_LENGTH: Final = 300
 _SHORTENED: Final = "(shortened)"
-_MARKS: Final = {"began": "", "returned": " again", "worsened": ", worse"}
+_MARKS: Final = {"began": "", "returned": " again", "worsened": ", worse", "identified": ", record identified"}
 
 NotificationType = Literal["info", "success", "warning", "failure"]
 
@@ -41,11 +40,11 @@ class Notification(NamedTuple):
 
 def notification_of(events: Sequence[ProblemEvent], open_count: int, cluster: str, command: str) -> Notification:
     """Return one message with each problem's latest event, the worst first. `command` shows the cluster's health."""
-    latest = {identity(event.cause): event for event in events}.values()
+    latest = {problem_key(event.cause): event for event in events}.values()
     ordered = sorted(latest, key=lambda event: (event.transition == "ended", event.cause["severity"] != "critical"))
     first = ordered[0]
     level: NotificationType = "failure" if first.cause["severity"] == "critical" else "warning"
-    count = f" (1 of {len(ordered):,})" if len(ordered) > 1 else ""
+    count = f" ({len(ordered):,} updates)" if len(ordered) > 1 else ""
     remaining = counted(open_count, "open problem") if open_count else "all clear: every announced problem has ended"
     footer = [remaining, f"show the present state: {command}"]
     return Notification(
@@ -84,9 +83,9 @@ def _details(event: ProblemEvent, *, is_brief: bool) -> Iterator[str]:
         yield from (f"- {effect}" for effect in cause["effects"])
     if cause["hint"] and not (is_brief and cause["remedies"]):
         yield f"hint: {cause['hint']}"
-    # A shortened message must not offer to skip a record without the copy that comes first.
-    remedies = sorted(cause["remedies"], key=lambda remedy: remedy["change"] == "group reset")
-    yield from (f"{remedy['label']}: {remedy['command']}" for remedy in remedies)
+    yield from (f"{remedy['label']}: {remedy['command']}" for remedy in cause["remedies"])
+    if stalled_record(cause) and not offers_skip(cause):
+        yield "if logctl identifies a record to skip, another message follows with the commands"
     if event.transition == "returned":
         yield "this problem has returned, so its end is announced only after an hour without the problem"
 

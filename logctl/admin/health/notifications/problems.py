@@ -1,7 +1,7 @@
 """Decides what to announce. `advance` is a pure state machine over the rounds of a watch.
 
     waiting   the cause was reported, but is new or muted
-    open      the beginning was announced; only a worse state than any announced state is announced again
+    open      the beginning was announced; only a worse state, or a further record to skip, is announced again
     ended     the end was announced; the problem is remembered for a while, to recognise flapping
 
 A problem ends once its cause has stayed away for a calm period in which every round could check it. Events wait in an
@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.health.causes.incidents import OUT_OF_SYNC, identity
-from logctl.admin.health.causes.model import Cause, needs_attention
+from logctl.admin.health.causes.incidents import OUT_OF_SYNC
+from logctl.admin.health.causes.model import Cause, is_unchecked, needs_attention
 
 CONFIRMATION_MS: Final = 10_000
 OUTAGE_MS: Final = 10 * 60_000
@@ -26,13 +26,20 @@ WARM_UP_MS: Final = 3 * 60_000
 _CALM_ROUNDS: Final = 4
 _LONG_INTERVAL_MS: Final = 60_000
 _UNDELIVERED_END_MS: Final = 7 * 86_400_000
+_STANDING_KINDS: Final = ("group-stalled", "group-stopped", "group-window-full")
+_LAG_KINDS: Final = (*_STANDING_KINDS, "group-falling-behind")
+_NEW_STALLS: Final = 2
+"""A group that pauses by design stalls at another offset each time. After this many returns, that is flapping too."""
+_KEPT_SKIPS: Final = 50
 
-Transition = Literal["began", "returned", "worsened", "ended"]
+Transition = Literal["began", "returned", "worsened", "identified", "ended"]
 
 
 class Problem(NamedTuple):
     """`cause` and `gaps`: of the last round that reported the cause. `gone_ms`: the start of the calm period.
-    `was_critical` and `extent`: the worst that was announced. `is_restored`: only an earlier process saw the cause.
+    `was_critical`, `was_standing` and `extent`: the worst that was announced.
+    `is_restored`: only an earlier process saw the cause. `record`: of the last announced stall.
+    `skips`: the records whose skip was announced. `new_stalls`: the returns that counted as new problems.
     `title`: as last announced. The end repeats that title, because a repair can change the cause's own title."""
 
     cause: Cause
@@ -46,6 +53,10 @@ class Problem(NamedTuple):
     is_flapping: bool = False
     is_restored: bool = False
     title: str = ""
+    was_standing: bool = False
+    record: str = ""
+    skips: Sequence[str] = ()
+    new_stalls: int = 0
 
     @property
     def is_open(self) -> bool:
@@ -77,12 +88,29 @@ class WatchRound(NamedTuple):
     gaps: Sequence[str] = ()
 
 
+def problem_key(cause: Cause) -> str:
+    """Return the key of a cause's problem. A group in a crash loop is stalled, stopped and behind in turn."""
+    return f"lag of {cause['subject']}" if cause["kind"] in _LAG_KINDS else cause["name"]
+
+
+def stalled_record(cause: Cause) -> str:
+    """Return the position of the record at which a group is stalled, or an empty string."""
+    records = (remedy["record"] for remedy in cause["remedies"] if cause["kind"] == "group-stalled")
+    return next(("{topic}:{partition}@{offset}".format_map(record) for record in records if record), "")
+
+
+def offers_skip(cause: Cause) -> bool:
+    return cause["kind"] == "group-stalled" and any(remedy["change"] == "group reset" for remedy in cause["remedies"])
+
+
 def advance(state: WatchState, health: WatchRound) -> WatchState:
     """Return the state after one more round, with that round's events in the outbox."""
-    known = {identity(problem.cause): problem for problem in state.problems}
-    reported = {identity(cause): cause for cause in health.causes if cause["severity"] != "info"}
+    known = {problem_key(problem.cause): problem for problem in state.problems}
+    causes = sorted(health.causes, key=is_unchecked, reverse=True)  # a present cause replaces a last known cause
+    reported = {problem_key(cause): cause for cause in causes if cause["severity"] != "info"}
+    suspected = {problem_key(cause) for cause in causes if cause["kind"] in _LAG_KINDS}
     present = [_reported(known.pop(key, None), cause, health) for key, cause in reported.items()]
-    absent = [_absent(problem, health) for problem in known.values()]
+    absent = [_absent(problem, health, is_suspected=key in suspected) for key, problem in known.items()]
     outages = [
         problem
         for problem in (*present, *(problem for problem, _ in absent))
@@ -94,7 +122,7 @@ def advance(state: WatchState, health: WatchRound) -> WatchState:
         for problem, transition in steps
         if transition and problem.announced_ms is not None
     ]
-    outbox = {(identity(event.cause), event.announced_ms): event for event in (*state.outbox, *events)}
+    outbox = {(problem_key(event.cause), event.announced_ms): event for event in (*state.outbox, *events)}
     oldest_ms = health.now_ms - _UNDELIVERED_END_MS
     return WatchState(
         [problem for problem, _ in steps if _is_remembered(problem, health.now_ms)],
@@ -113,27 +141,56 @@ def after_restart(state: WatchState) -> WatchState:
 
 
 def _reported(problem: Problem | None, cause: Cause, health: WatchRound) -> Problem:
-    if problem is None or problem.ended_ms is not None:
-        is_flapping = problem is not None and _is_remembered(problem, health.now_ms)
-        return Problem(cause, health.now_ms, health.gaps, is_flapping=is_flapping)
+    new = Problem(cause, health.now_ms, health.gaps)
+    if problem is None or not _is_remembered(problem, health.now_ms):
+        return new
+    if problem.ended_ms is not None:
+        return new._replace(is_flapping=True, record=problem.record, new_stalls=problem.new_stalls)
     return problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False)
 
 
 def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound) -> tuple[Problem, Transition | None]:
-    cause = problem.cause
-    if not needs_attention(cause):
+    if not needs_attention(problem.cause):
         return problem, None
-    was_critical = problem.was_critical or cause["severity"] == "critical"
-    worst = problem._replace(was_critical=was_critical, extent=max(problem.extent, cause["extent"]))
-    worst = worst._replace(title=cause["title"])
+    announced = _as_announced(problem)
     if problem.is_open:
-        factor = 1 if cause["kind"] == "disk-filling" else 2  # a volume's extent already counts in steps of 5%
-        has_spread = worst.extent > problem.extent and worst.extent >= factor * problem.extent
-        return (worst, "worsened") if has_spread or was_critical != problem.was_critical else (problem, None)
+        transition = _follow_up(problem, announced)
+        return announced if transition else problem, transition
     is_confirmed = health.now_ms - problem.seen_ms >= CONFIRMATION_MS or health.interval_ms > _LONG_INTERVAL_MS
     if not is_confirmed or any(_may_follow_from(outage, problem, health.now_ms) for outage in outages):
         return problem, None
-    return worst._replace(announced_ms=health.now_ms), "returned" if problem.is_flapping else "began"
+    return announced._replace(announced_ms=health.now_ms), "returned" if announced.is_flapping else "began"
+
+
+def _as_announced(problem: Problem) -> Problem:
+    """Return the problem as it is after a message about its present cause."""
+    cause, record = problem.cause, stalled_record(problem.cause)
+    has_new_skip = offers_skip(cause) and record not in problem.skips
+    if (
+        problem.is_flapping
+        and record not in ("", problem.record)
+        and (has_new_skip or problem.new_stalls < _NEW_STALLS)
+    ):
+        problem = problem._replace(is_flapping=False, new_stalls=problem.new_stalls + 1)
+    return problem._replace(
+        title=cause["title"],
+        was_critical=problem.was_critical or cause["severity"] == "critical",
+        was_standing=problem.was_standing or cause["kind"] in _STANDING_KINDS,
+        extent=max(problem.extent, cause["extent"]),
+        record=record or problem.record,
+        skips=[*problem.skips, record][-_KEPT_SKIPS:] if has_new_skip else problem.skips,
+    )
+
+
+def _follow_up(before: Problem, after: Problem) -> Transition | None:
+    """Return the transition of an open problem. A new stall takes over the pager's alert of a flapping problem."""
+    if before.is_flapping and not after.is_flapping:
+        return "began"
+    factor = 1 if after.cause["kind"] == "disk-filling" else 2  # a volume's extent already counts in steps of 5%
+    has_spread = after.extent > before.extent and after.extent >= factor * before.extent
+    if has_spread or after.was_critical != before.was_critical or after.was_standing != before.was_standing:
+        return "worsened"
+    return "identified" if after.skips != before.skips else None
 
 
 def _may_follow_from(outage: Problem, problem: Problem, now_ms: int) -> bool:
@@ -145,13 +202,13 @@ def _may_follow_from(outage: Problem, problem: Problem, now_ms: int) -> bool:
     return now_ms - min(problem.seen_ms, outage.gone_ms or outage.seen_ms) < OUTAGE_MS
 
 
-def _absent(problem: Problem, health: WatchRound) -> tuple[Problem, Transition | None]:
+def _absent(problem: Problem, health: WatchRound, *, is_suspected: bool) -> tuple[Problem, Transition | None]:
     if problem.ended_ms is not None:
         return problem, None
     gone_ms = health.now_ms if problem.gone_ms is None else problem.gone_ms
     gone = problem._replace(gone_ms=gone_ms)
     has_recovered = health.has_recovered(gone) if problem.is_open else True
-    if has_recovered is None:
+    if has_recovered is None or (is_suspected and problem.is_open):
         return problem._replace(gone_ms=None), None
     if has_recovered and health.now_ms - gone_ms >= _calm_ms(problem, health.interval_ms):
         return gone._replace(cause={**problem.cause, "title": problem.title}, ended_ms=health.now_ms), "ended"

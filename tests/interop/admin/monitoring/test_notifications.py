@@ -19,9 +19,9 @@ from support.fakes.receivers import TOKEN, mail_server, webhook
 from support.fixtures.cli import AT_ONCE, command, environment, run_in_process
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = pytest.mark.timeout(1200)
 GUIDE = (Path(__file__).parents[4] / "docs/guides/notifications.md").read_text()
-PATIENCE_S = 360
+PATIENCE_S = 480
 
 
 @pytest.fixture
@@ -52,19 +52,21 @@ def watching(site):
             watch.kill()
 
 
-def received(site, heading):
-    """Wait for the one message with this heading at each receiver, and return its text. An overloaded machine may cause
-    further problems, which have other headings."""
+def received(site, pattern):
+    """Wait until each receiver has a message with a line that matches, and return the texts for each receiver. An
+    overloaded machine may cause further messages."""
 
     def matching():
-        return [[mail for mail in one.messages if heading in mail["message"].splitlines()] for one in site.receivers]
+        return [
+            [mail["message"] for mail in one.messages if re.search(f"(?m)^{pattern}", mail["message"])]
+            for one in site.receivers
+        ]
 
     def progress():
-        return f"{heading}; received {site.receivers[0].messages}; last output: {site.log.read_text()[-1000:]}"
+        return f"{pattern}; received {site.receivers[0].messages}; last output: {site.log.read_text()[-1000:]}"
 
     wait_until(lambda: all(matching()), progress, PATIENCE_S)
-    [posted], [_] = matching()
-    return posted["message"]
+    return matching()
 
 
 def bill(address, stopped):
@@ -97,14 +99,15 @@ def test_the_commands_of_the_message_set_a_poison_record_aside(site):
     with watching(site), ThreadPoolExecutor() as pool, ExitStack() as stack:
         stack.callback(stopped.set)
         billing = pool.submit(bill, site.node.address, stopped)
-        message = received(site, "warning: Group billing is stalled")
+        [message, *_], _ = received(site, "skip .* --topic orders:0 --to-offset 4 ")
+        for receiver in site.receivers:
+            receiver.messages.clear()  # an earlier end was of another problem
         show, *changes = re.findall(r": logctl ((?:record|group reset) .*)", message)
         assert site.logctl(*shlex.split(show)).out == "poison\n"
         for change in changes:
             done = site.logctl(*shlex.split(change), "-y")
             assert done.code == 0, done.err
-        received(site, "ended: Group billing is stalled")
-    assert received(site, "warning: Group billing is stalled") == message
+        received(site, "ended: Group billing ")
     assert b"4" in billing.result()
     assert site.logctl("record", "consume", "orders-dlt", "-C", "prod").out == "poison\n"
 
@@ -120,5 +123,5 @@ def test_an_unreachable_cluster_is_announced_once_across_a_restart_of_the_watch(
         wait_until(site.log.read_text, "the first round", PATIENCE_S)
         site.node.start()
         received(site, "ended: No broker answers")
-    received(site, "critical: No broker answers")
+    assert list(map(len, received(site, "critical: No broker answers"))) == [1, 1]
     assert site.logctl(*site.words, "--notify-test").code == 0

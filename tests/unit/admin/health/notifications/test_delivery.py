@@ -155,7 +155,7 @@ def test_a_long_message_loses_only_whole_lines(receiver, posted):
     [(_, body)] = posted
     title, _, *lines, mark, _ = body["content"].splitlines()
     assert len(body["content"]) <= 2000
-    assert title.startswith("prod (1 of 300): ")
+    assert title.startswith("prod (300 updates): ")
     assert (lines, mark) == (long.lines[: len(lines)], "(shortened)")
     assert lines[2].endswith("-C prod")
 
@@ -177,6 +177,10 @@ def health(tmp_path):
     with webhook() as unused:  # no test here connects to the cluster
         address = f"127.0.0.1:{unused.server_port}"
         yield partial(run_in_process, "cluster", "health", bootstrap=address, env={"XDG_STATE_HOME": str(tmp_path)})
+
+
+def test_a_test_message_needs_a_url(health):
+    assert "--notify-test needs --notify" in health("--notify-test").err
 
 
 def test_a_test_message_reaches_each_url_of_a_file(health, tmp_path):

@@ -9,7 +9,7 @@ import pytest
 from support.fakes.cluster_views import NOW_MS, SOUND, WITHOUT_2, backlog
 
 from logctl.admin.health.causes.evidence import GROUPS, Evidence
-from logctl.admin.health.causes.model import cause
+from logctl.admin.health.causes.model import cause, change_remedy, read_remedy
 from logctl.admin.health.findings import not_permitted
 from logctl.admin.health.notifications import endings
 from logctl.admin.health.notifications.problems import (
@@ -26,6 +26,8 @@ from logctl.common.errors import AccessDenied, DeadlineExceeded
 
 DOWN = cause("broker-down", "warning", "broker 2", "Broker 2 is down", "")
 STALLED = cause("group-stalled", "warning", "group fraud", "Group fraud is stalled", "")
+SLOW = cause("group-falling-behind", "warning", "group fraud", "Group fraud keeps rebalancing", "")
+STOPPED = cause("group-stopped", "warning", "group fraud", "Group fraud has no members", "")
 DAMAGED = cause("other", "warning", "topic orders", "A log has damaged records", "")
 CRITICAL, MUTED = {"severity": "critical"}, {"muted_until_ms": 1}
 
@@ -64,6 +66,43 @@ def test_flapping_repeats_no_message(present, absent, sent):
     assert watch(121) == ["ended"]
 
 
+def stalled_at(offset, *, has_skip=False):
+    show = read_remedy("show", ["record", "consume"], {"topic": "orders", "partition": 0, "offset": offset})
+    skip = change_remedy("skip", "group reset", groups=["fraud"], topic=["orders:0"], to_offset=offset + 1)
+    return STALLED | {"remedies": [show, skip] if has_skip else [show]}
+
+
+@pytest.mark.parametrize(("first", "sent"), [(STALLED, ["began"]), (SLOW, ["began", "worsened"])])
+def test_a_group_is_one_problem_whatever_keeps_it_from_reading(first, sent):
+    watch, phases = Watch(), (first, SLOW, STOPPED, SLOW | {"severity": "info"}, STALLED, SLOW)
+    assert [message for phase in phases for message in watch(9, phase)] == sent
+    assert watch(5) == ["ended"]
+
+
+def test_each_record_to_skip_is_announced_once():
+    watch, first, second = Watch(), stalled_at(12, has_skip=True), stalled_at(13, has_skip=True)
+    assert watch(9, stalled_at(12)) + watch(9, first) == ["began", "identified"]
+    watch.state = after_restart(watch.state)
+    assert watch(9, stalled_at(12)) + watch(9, first) + watch(9, second | MUTED) == []
+    assert watch(9, second) + watch(9, first) + watch(9, second) == ["identified"]
+
+
+@pytest.mark.parametrize("has_skip", [False, True])
+def test_a_stall_at_another_offset_is_a_new_problem(has_skip):
+    watch = Watch()
+    sent = [watch(2, stalled_at(offset, has_skip=has_skip)) + watch(9) for offset in (12, 288, 288, 288, 300)]
+    assert sent == [["began", "ended"], ["began", "ended"], ["returned"], [], ["began", "ended"]]
+
+
+def test_a_group_that_keeps_pausing_is_flapping_until_a_record_is_the_cause():
+    watch = Watch()
+    sent = [message for offset in range(30) for message in watch(2, stalled_at(offset)) + watch(9)]
+    assert sent == ["began", "ended"] * 3 + ["returned"]
+    alert_ms = watch.state.problems[0].announced_ms
+    assert watch(2, stalled_at(99, has_skip=True)) + watch(9) == ["began", "ended"]
+    assert watch.state.problems[0].announced_ms == alert_ms, "the end must close the pager's open alert"
+
+
 def test_a_muted_problem_is_announced_when_the_mute_ends_and_a_mute_is_no_all_clear():
     watch = Watch()
     assert watch(9, STALLED | MUTED) + watch(9) + watch(9, STALLED | MUTED) == []
@@ -83,7 +122,7 @@ def test_a_restarted_watch_gets_time_to_find_a_problem_again():
     watch = Watch()
     assert watch(2, STALLED) == ["began"]
     watch.state = after_restart(watch.state)
-    assert watch(6) + watch(9, cause("group-stopped", "warning", "group fraud", "", "")) == []
+    assert watch(6) + watch(9, STOPPED) == []
 
 
 @pytest.mark.parametrize("seed", range(20))
