@@ -95,7 +95,8 @@ class _Position(NamedTuple):
     patience_s: float
     overtaken: int = 0
     """The samples in which the consumer committed newer records of other partitions."""
-    is_restarting: bool = False
+    restarts: int = 0
+    """1 once a member has come and gone within the standstill, and 1 more for each later arrival of members."""
 
 
 class _Partitions:
@@ -187,7 +188,7 @@ class _Judge:
             since_s = min(since_s, max(standstill.suspected_s, evidence.resting_s))
         if now_s - standstill.suspected_s <= min(self._allowance_s, self._patience_s / 2):
             return _Position(column, entry, now_s - since_s, now_s - since_s, age_s, rhythm_s, self._patience_s)
-        from_s, is_restarting = self._start_of_consumer(standstill.suspected_s)
+        from_s, restarts = self._start_of_consumer(standstill.suspected_s)
         if self._is_running and (leftover := self._topics[entry.topic].leftover):
             age_s = evidence.timeline.age_s(column, offset + leftover)
             from_s = max(from_s, now_s - min(2 * age_s, age_s + self._interval_s))  # the interval includes the filling
@@ -195,23 +196,25 @@ class _Judge:
         for after_s, at_s, arrival_s in consumer.commits[
             bisect_left(consumer.commits, (standstill.suspected_s + 1,)) :
         ]:
-            if arrival_s < min(after_s - self._allowance_s, max(from_s, first_s) + SLACK_S):
+            if restarts < _REPEATS and arrival_s < min(after_s - self._allowance_s, max(from_s, first_s) + SLACK_S):
                 from_s, overtaken = max(from_s, at_s), 0
             overtaken += arrival_s > from_s
         patience_s = self._patience_in(entry, standstill, rhythm_s, overtaken)
         if 0 < evidence.gap_s - from_s < patience_s:
             from_s = evidence.gap_s  # consumers need time to rejoin after an outage
         still_s = now_s - max(since_s, from_s)
-        return _Position(column, entry, still_s, now_s - from_s, age_s, rhythm_s, patience_s, overtaken, is_restarting)
+        return _Position(column, entry, still_s, now_s - from_s, age_s, rhythm_s, patience_s, overtaken, restarts)
 
-    def _start_of_consumer(self, since_s: float) -> tuple[float, bool]:
-        """Return from when a standstill counts, and whether a member has come and gone within the standstill."""
-        memberships = self._evidence.memberships
-        steps = [(before, after) for before, after in pairwise(memberships) if after.at_s > since_s]
-        if {member for before, after in steps for member in after.members - before.members} - memberships[-1].members:
-            return since_s, True
+    def _start_of_consumer(self, since_s: float) -> tuple[float, int]:
+        """Return from when a standstill counts, and its `restarts`."""
+        steps = [(before, after) for before, after in pairwise(self._evidence.memberships) if after.at_s > since_s]
+        newcomers, restarts = set[str](), 0
+        for before, after in steps:
+            newcomers |= (joined := after.members - before.members)
+            if newcomers - after.members:
+                restarts = max(1, restarts) + bool(joined)
         starts = (after for before, after in steps if not before.members and after.at_s - before.at_s >= _DOWNTIME_S)
-        return max((start.at_s for start in starts), default=since_s), False
+        return (since_s, restarts) if restarts else (max((start.at_s for start in starts), default=since_s), 0)
 
     def _patience_in(self, entry: PartitionLag, standstill: Standstill, rhythm_s: float, overtaken: int) -> float:
         """Return how long a position may stand. That time is short if the consumer is used to committing the partition
@@ -267,6 +270,12 @@ class _Judge:
         return is_logged or evidence.moves_s[0] > changed_s
 
     @cached_property
+    def _has_survivors(self) -> bool:
+        """Return whether a member has outlasted the group's long rebalances."""
+        memberships = self._evidence.memberships
+        return not latest_until(memberships, self._rebalancing_s).members.isdisjoint(memberships[-1].members)
+
+    @cached_property
     def _is_running(self) -> bool:
         return bool(self._group.members) or self._is_self_assigned
 
@@ -302,7 +311,8 @@ class _Judge:
             return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
         if verdict := _outside_log(entry, self._samples[-1].written[column]):
             return verdict
-        if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s:
+        is_crash_loop = position and position.still_s >= position.patience_s and not self._has_survivors
+        if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s and not is_crash_loop:
             return _REBALANCING
         if position is None:
             return ALL_READ
@@ -326,7 +336,7 @@ class _Judge:
             is_committing = silent_s < max(self._patience_s, position.patience_s)
             return is_committing or (position.still_s < position.patience_s and self._is_written)
         has_hung = entry.committed is None and position.still_s - absent_s >= 0.8 * MAX_POLL_S
-        return has_hung or (position.is_restarting and absent_s <= _RESTART_S)
+        return has_hung or (position.restarts > 0 and absent_s <= _RESTART_S)
 
     def _without_consumer(self, position: _Position, slow: SlowWord | None) -> LagVerdict:
         entry, evidence = position.entry, self._evidence
@@ -357,12 +367,10 @@ class _Judge:
 
     def _stalled(self, position: _Position) -> LagVerdict:
         entry, still_s = position.entry, position.still_s
-        memberships = self._evidence.memberships
-        survivors = latest_until(memberships, self._rebalancing_s).members
         kinds: dict[Progress, bool] = {
-            "rebalancing": self._may_keep_rebalancing and not survivors.isdisjoint(memberships[-1].members),
+            "rebalancing": self._may_keep_rebalancing and self._has_survivors,
             "never-committed": entry.committed is None,
-            "restarting": position.is_restarting,
+            "restarting": position.restarts > 0,
             "stuck-partition": position.overtaken > 1,
             "stuck-consumer": True,
         }
@@ -381,13 +389,23 @@ class _Judge:
             own = [late for row, late in zip(self._rows, self._late, strict=True) if row.member is entry.member]
             return 0 < sum(own) <= len(own) / 2
         is_alive = entry.member is not None and entry.member.instance_id is None and still_s >= MAX_POLL_S
-        return sum(self._late) == 1 and (progress == "restarting" or (progress == "stuck-consumer" and is_alive))
+        blames: dict[Progress, bool] = {
+            # Each run may read some of the other partitions before it meets the record.
+            "restarting": sum(age_s >= still_s / 2 for age_s in self._ages_s) == 1,
+            "stuck-consumer": is_alive and sum(self._late) == 1,
+        }
+        return blames.get(progress, False)
+
+    @cached_property
+    def _ages_s(self) -> list[float]:
+        """Return for each partition how long its oldest unread record has waited."""
+        age_s = self._evidence.timeline.age_s
+        return [age_s(column, row.aged_offset) if row.lag else 0 for column, row in enumerate(self._rows)]
 
     @cached_property
     def _late(self) -> list[bool]:
         """Return for each partition whether it has unread records that the commit interval does not explain."""
-        age_s, limit_s = self._evidence.timeline.age_s, min(self._patience_s, self._allowance_s)
-        return [bool(row.lag) and age_s(column, row.aged_offset) >= limit_s for column, row in enumerate(self._rows)]
+        return [age_s >= min(self._patience_s, self._allowance_s) for age_s in self._ages_s]
 
     def _moving(self, position: _Position, pace: Pace | None, slow: SlowWord | None) -> LagVerdict:
         evidence, (column, entry, *_) = self._evidence, position
