@@ -64,7 +64,7 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     "record copy": (
         OptionGroup("Range", "partition from to max-messages group"),
         OptionGroup("Filters", "offsets key search grep key-regex header tombstones invert", True),
-        OptionGroup("More", "from-bootstrap origin-headers partitioner allow-repeats", True),
+        OptionGroup("More", "from-bootstrap origin-headers partitioner skip-record allow-repeats", True),
     ),
     "record consume": (
         OptionGroup("Filters", "key search"),

@@ -145,7 +145,9 @@ def copy(
     target: Annotated[str | None, Argument("The topic to write; omit it with --to-origin.", "TARGET")] = None,
     *,
     to_origin: Annotated[bool, Argument("Send each dead letter back to the topic that its headers name.")] = False,
-    create: Annotated[bool, Argument("Create a missing target, with the source's number of partitions.")] = False,
+    create: Annotated[
+        bool, Argument("Create a missing target, with the source's partition count, cleanup policy and retention.")
+    ] = False,
     partitions: Annotated[
         tuple[str, ...], Argument("Read only this partition.", "N", "--partition", aliases=("-p",))
     ] = (),
@@ -214,6 +216,9 @@ def copy(
     origin_headers: Annotated[
         bool, Argument("Add the headers logctl.origin.*, with which --to-origin can send the copies back.")
     ] = False,
+    skip_record: Annotated[
+        str | None, Argument("Continue a copy without the refused record at which it stopped.", "PARTITION:OFFSET")
+    ] = None,
     allow_repeats: Annotated[
         bool, Argument("Use no transactions, so records may repeat after an interruption.")
     ] = False,
@@ -232,11 +237,17 @@ def copy(
 
     Details:
     The command copies committed records, up to the end offsets of its preview. Keys, values, tombstones and headers
-    stay byte for byte, and each key keeps its order. Within one cluster, transactions deliver each record once;
-    otherwise an interruption may repeat records. A record that the target refuses stops the copy. --to-origin reads the
-    headers of Spring for Apache Kafka, Connect, Streams, share groups and --origin-headers. Exits with 4 if a record
-    had no usable origin, or was deleted before it was read.
+    stay byte for byte. The records of one source partition keep their order; records of different source partitions do
+    not, even with the same key. Within one cluster, transactions deliver each record once; otherwise an interruption
+    may repeat records. A record that the target refuses stops the copy. --to-origin reads the headers of Spring for
+    Apache Kafka, Connect, Streams, share groups and --origin-headers. Exits with 4 if a record had no usable origin, or
+    was deleted before it was read.
     """
+    given = {
+        name: list(value) if isinstance(value, tuple) else value
+        for name, value in dict(locals(), skip_record=None).items()
+        if value or value == ""
+    }
     from logctl.admin.copying.arguments import CopyFilters
     from logctl.admin.copying.operation import CopyRecords
     from logctl.client.connection.client import parse_addresses
@@ -257,6 +268,5 @@ def copy(
     )
     keeps_timestamps = timestamps == "keep" if timestamps else not origin_headers
     selection = partitions, start, stop, offsets, max_messages, filters, group
-    return CopyRecords(
-        source, target, cluster, *selection, origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
-    )
+    writing = origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
+    return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, TypedDict, cast
+from typing import Any, Final, TypedDict, cast
 
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.groups import COPY_GROUP_PREFIX
-from logctl.admin.listings.wording import with_noun
+from logctl.admin.listings.wording import counted, join_names, with_noun
 
 COPY_ACTION: Final = "copy.records"
 NAME_PREFIX: Final = "logctl-copy-"
@@ -33,6 +36,8 @@ class CopyTarget(TypedDict):
 class RecordCopy(TypedDict):
     id: str  # names the stored progress
     request: str  # the digest by which a repeated command finds this copy
+    given: dict[str, Any]  # the command's arguments, for hints
+    skip: str | None  # PARTITION:OFFSET of the refused record that this run leaves out
     source: str
     source_id: str
     source_cluster: str | None  # a context or addresses; None: the target's cluster
@@ -41,6 +46,7 @@ class RecordCopy(TypedDict):
     filters: CopyFilters
     targets: dict[str, CopyTarget]  # no other topic is written
     target_ids: dict[str, str]
+    new_settings: dict[str, str]  # of a target that the plan creates
     to_origin: bool
     origin_headers: bool
     partitioner: str
@@ -71,3 +77,31 @@ def progress_group(copy: RecordCopy) -> str:
 def targets_text(copy: RecordCopy) -> str:
     """Return the targets in words. A copy that only moves its group has no target."""
     return with_noun("topic", copy["targets"]) if copy["targets"] else "their origins"
+
+
+def route_text(copy: RecordCopy) -> str:
+    cluster = f" in cluster {copy['source_cluster']}" if copy["source_cluster"] else ""
+    return f"of topic {copy['source']}{cluster} to {targets_text(copy)}"
+
+
+def copy_sentence(copy: RecordCopy, count: int | None = None, noun: str = "record") -> str:
+    """Return the sentence of the copy's step. `count`: the records, if they were counted."""
+    offsets = sum(end - first for _, first, end in copy["spans"])
+    amount = f"up to {counted(offsets, noun)}" if count is None else counted(count, noun)
+    return f"copy {amount} {route_text(copy)}" + (f", {copy['rate']:,g} per second" if copy["rate"] else "")
+
+
+def spans_text(copy: RecordCopy) -> str:
+    return join_names((f"{number}:{first}-{end}" for number, first, end in copy["spans"]), 8) or "none"
+
+
+def copy_command(session: Session, given: dict[str, Any], **changed: Any) -> str:
+    """Return the whole command for a hint, with the flags of the session's cluster."""
+    return command_for(session.target, find("record", "copy").command_line(given | changed))
+
+
+def skipped_advice(session: Session, copy: RecordCopy, skipped: list[list[int]]) -> str:
+    """Return the commands that copy only the skipped records."""
+    given = copy["given"] | dict.fromkeys(("partitions", "start", "stop", "max_messages", "group"))
+    commands = (copy_command(session, given, offsets=f"{number}:{offset}-{offset + 1}") for number, offset in skipped)
+    return f"to copy only what was skipped, run {join_names(f'`{command}`' for command in commands)}"

@@ -24,6 +24,7 @@ from logctl.client.producing.transaction_requests import protocol_of
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import AccessDenied, Declined, StalePlan
 
+_RESERVED_PREFIXES: Final = ("__", "_logctl")
 _STREAMS_SUFFIXES: Final = ("-changelog", "-repartition")
 
 
@@ -40,15 +41,20 @@ def known_settings(session: Session, names: Collection[str]) -> dict[str, TopicS
     return {name: settings for name, settings in described.items() if isinstance(settings, TopicSettings)}
 
 
+def internal_topics(session: Session, names: Collection[str]) -> dict[str, str]:
+    """Return those of the topics that belong to Kafka, to logctl or to a service, each with the reason."""
+    reserved = {name for name in names if name.startswith(_RESERVED_PREFIXES)}
+    recognised = recognise_topics(session.cluster, {*names} - reserved, session.deadline)
+    reasons = {name: topic.reason for name, topic in recognised.items() if topic.has_sign}
+    return reasons | dict.fromkeys(reserved, "the name is reserved for internal topics")
+
+
 def origin_obstacles(session: Session, names: Collection[str], source: str | None) -> dict[str, str]:
     """Return why dead letters cannot go to some of these origins. `source`: their topic, if it is in this cluster."""
-    internal = {name for name in names if name.startswith(("__", "_logctl")) or name.endswith(_STREAMS_SUFFIXES)}
+    internal = {name for name in names if name.startswith(_RESERVED_PREFIXES) or name.endswith(_STREAMS_SUFFIXES)}
     require_right(session, "write", {*names} - internal - {source or ""}, "or select other dead letters with --header")
     topics = existing_topics(session, {*names} - internal)
-    internal |= {name for name, topic in topics.items() if topic.internal}
-    internal |= {
-        name for name, seen in recognise_topics(session.cluster, topics, session.deadline).items() if seen.has_sign
-    }
+    internal |= internal_topics(session, topics).keys()
     obstacles = {name: "the origin does not exist" for name in names if name not in topics}
     obstacles |= {name: "the origin is the dead-letter topic itself" for name in names if name == source}
     return obstacles | dict.fromkeys(internal, "the origin is an internal topic")
@@ -120,14 +126,12 @@ def check_other_guard(source: Session, group: str) -> None:
 
 def check_topics(session: Session, source: Session, copy: RecordCopy) -> dict[str, str]:
     """Return the ids of the existing targets. Raises StalePlan unless the topics are those of the plan and of its
-    earlier runs, and Declined for an internal target."""
+    earlier runs."""
     name, hint = copy["source"], "run `logctl record copy` to plan a new copy"
     topic = existing_topics(source, [name]).get(name)
     if source.cluster.cluster_id != copy["source_cluster_id"]:
         raise StalePlan(f"the source is no longer cluster {copy['source_cluster_id']}, as it was in the plan", hint)
     targets, progress = existing_topics(session, copy["targets"]), read_progress(copy)
-    if internal := [target.name for target in targets.values() if target.internal]:
-        raise Declined(f"cannot copy records to the internal topic {internal[0]}", "name another target")
     ids = {target.name: target.id_text for target in targets.values()}
     expected = copy["target_ids"] | (progress.target_ids if progress else {})
     gone = [target for target in expected if ids.get(target) != expected[target]]

@@ -14,14 +14,15 @@ from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in
 from logctl.admin.copying.checks import known_settings
+from logctl.admin.copying.progress import remaining_copy
 from logctl.admin.copying.source import batch_records, committed_reader, destinations, record_test, source_session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, with_noun
-from logctl.admin.records.key_placement import placement_warning
+from logctl.admin.records.key_placement import fitting_partitioners, newest_keys, partition_count, placement_warning
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
 from logctl.client.admin.configs import broker_settings
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.positions import ranges
+from logctl.client.positions import TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import Record
@@ -36,12 +37,14 @@ _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60
 
 class _Sample:
     """The first selected records. By target, `oldest_ms` has the lowest timestamp, and `last` the timestamp and the
-    value's hash of each key's last record. `is_whole`: the sample has every record of the copy."""
+    value's hash of each key's last record. `is_whole`: the sample has every record of the copy. `sources`: the source
+    partitions from which a key comes to a target partition."""
 
     def __init__(self, source: Session, copy: RecordCopy) -> None:
         self.count, self.is_whole = 0, False
         self.oldest_ms: dict[str, int] = {}
         self.last: dict[str, dict[bytes | None, tuple[int, int]]] = {name: {} for name in copy["targets"]}
+        self.sources: dict[tuple[bytes, TopicPartition], set[int]] = {}
         self.schemas: set[int | UUID] = set()
         keep, budget = record_test(source, copy["source"], copy["filters"]), Deadline(_READ_S)
         for number, records in batch_records(committed_reader(source, copy["source"], copy["spans"], _SAMPLED_BYTES)):
@@ -51,8 +54,13 @@ class _Sample:
             for record, place in zip(kept, destinations(copy, number, kept), strict=True):
                 if place:
                     self._add(place[0], record)
+                    if record.key:
+                        self.sources.setdefault((record.key, place), set()).add(number)
                     self.schemas.update(_schemas_of(record) if copy["source_cluster"] else ())
         self.is_whole = True
+
+    def source_keys(self) -> set[tuple[bytes, int]]:
+        return {(key, number) for (key, _), numbers in self.sources.items() for number in numbers}
 
     def _add(self, target: str, record: Record) -> None:
         self.count += 1
@@ -62,10 +70,11 @@ class _Sample:
 
 
 def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
-    for copy in copies_in(plan):
+    for copy in map(remaining_copy, copies_in(plan)):
         settings = known_settings(session, copy["target_ids"])
         with source_session(session, copy["source_cluster"]) as source:
             sample = _Sample(source, copy)
+            yield from _merged_keys(copy, sample, partition_count(source.cluster, copy["source"]))
             if copy["source_cluster_id"] != session.cluster.cluster_id:
                 yield from _foreign_schemas(session, source, sample.schemas)
                 session.deadline.renew()
@@ -85,8 +94,9 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
                     f"copies may expire at once or replace newer values: the settings of topic {name} cannot be read"
                 )
                 yield warning("target-unchecked", message, "the check needs DescribeConfigs on the topic", topic=name)
-            elif copy["keeps_timestamps"]:
-                yield from _by_age(name, {"retention.ms": str(_default_retention_ms(session))}, sample)
+            else:
+                values = {"retention.ms": str(_default_retention_ms(session))} | copy["new_settings"]
+                yield from _in_target(session, copy, name, values, sample)
 
 
 def _in_target(
@@ -101,10 +111,40 @@ def _in_target(
         return
     if is_compacting(values):
         yield from _replaced_values(session, copy, name, sample)
+    session.cluster.refresh(session.deadline, [name])
     if not copy["keeps_partitions"]:
-        session.cluster.refresh(session.deadline, [name])
         if message := placement_warning(session.cluster, name, copy["partitioner"], "--partitioner "):
             yield warning("keys-misplaced", message, topic=name)
+    elif not copy["to_origin"]:
+        yield from _other_placement(session, name, sample.source_keys())
+
+
+def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator[Consequence]:
+    """Warn of keys whose records come from several source partitions to one target partition. In a partial sample,
+    keys that fit no partitioner are a sign of that."""
+    count = len({key for (key, _), numbers in sample.sources.items() if len(numbers) > 1})
+    may_merge = not (sample.is_whole or copy["keeps_partitions"]) and len(copy["spans"]) > 1
+    if count or (may_merge and not fitting_partitioners(sample.source_keys(), partitions)):
+        amount = f"has {'at least ' * (not sample.is_whole)}{counted(count, 'key')}" if count else "may have keys"
+        message = (
+            f"topic {copy['source']} {amount} in several partitions, whose records meet in one target partition "
+            "in any order: an older value can become a key's last value"
+        )
+        advice = "if partitions were added, copy first with --to and then with --from the time of that change"
+        yield warning("key-order-lost", message, advice, topic=copy["source"], keys=count or None)
+
+
+def _other_placement(session: Session, name: str, copied: set[tuple[bytes, int]]) -> Iterator[Consequence]:
+    """Warn if copies that keep their partition numbers would be separated from the target's records of their keys."""
+    if (count := partition_count(session.cluster, name)) < 2:
+        return
+    held = newest_keys(session.cluster, name)
+    separated = (dict(copied).keys() & dict(held).keys()) - dict(copied & held).keys()
+    of_source, of_target = fitting_partitioners(copied, count), fitting_partitioners(held, count)
+    if separated or (of_source and of_target and {*of_source}.isdisjoint(of_target)):
+        message = f"topic {name} places keys in other partitions than the source, but the copies keep their partitions"
+        advice = f"the target's keys fit --partitioner {of_target[0]}" if of_target else ""
+        yield warning("keys-misplaced", message, advice, topic=name)
 
 
 def _default_retention_ms(session: Session) -> int:
@@ -205,7 +245,7 @@ def _schema_texts(session: Session, schemas: list[int | UUID]) -> dict[int | UUI
 def reader_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     from logctl.admin.groups.unread_records import GroupPositions
 
-    if not (names := [name for copy in copies_in(plan) for name in copy["target_ids"]]):
+    if not (names := [name for copy in map(remaining_copy, copies_in(plan)) for name in copy["target_ids"]]):
         return
     positions = GroupPositions(session, names)
     for name in names:

@@ -13,12 +13,15 @@ from logctl.admin.changes.operation import Change, Plan, Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copies_in
-from logctl.admin.copying.checks import check_other_guard, check_topics
+from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copies_in, copy_sentence, spans_text
+from logctl.admin.copying.checks import check_other_guard, check_topics, internal_topics
 from logctl.admin.copying.consequences import reader_consequences, record_consequences
+from logctl.admin.copying.progress import remaining_copy
 from logctl.admin.copying.source import source_session
 from logctl.client.admin.configs import Entity
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import Declined, OperationFailed
+
+_LEFT: Final = "offsets that earlier runs have left: "
 
 
 def _effects(copy: RecordCopy, context: StepContext) -> Iterator[Effect]:
@@ -48,9 +51,22 @@ def _check_steps(plan: Plan, session: Session, read: Observe) -> Plan:
     for copy in copies_in(plan):
         with naming_bad_arguments(len(plan.steps) - 1), source_session(session, copy["source_cluster"]) as source:
             check_topics(session, source, copy)
+            for name, reason in internal_topics(session, copy["targets"]).items():
+                raise Declined(f"cannot copy records to topic {name}: {reason}", "name another target")
             if copy["group"] and copy["source_cluster"]:
                 check_other_guard(source, copy["group"])
+            plan = _with_progress(plan, copy)
     return plan
+
+
+def _with_progress(plan: Plan, copy: RecordCopy) -> Plan:
+    """Return the plan with texts that say what the earlier runs have left."""
+    if (rest := remaining_copy(copy))["spans"] == copy["spans"]:
+        return plan
+    sentence = copy_sentence(rest, noun="more record")
+    steps = tuple(step._replace(sentence=sentence) if step.arguments == copy else step for step in plan.steps)
+    lines = [line for line in plan.summary if not line.startswith(_LEFT)]
+    return plan._replace(steps=steps, summary=(*lines, _LEFT + spans_text(rest)))
 
 
 def _refuse_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:

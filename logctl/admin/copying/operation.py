@@ -8,7 +8,7 @@ import secrets
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from hashlib import sha256
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Step, merge_plans
 from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
@@ -21,8 +21,12 @@ from logctl.admin.copying.arguments import (
     CopyTarget,
     RecordCopy,
     copies_in,
+    copy_command,
     copy_resource,
-    targets_text,
+    copy_sentence,
+    route_text,
+    skipped_advice,
+    spans_text,
 )
 from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.progress import read_progress
@@ -31,17 +35,27 @@ from logctl.admin.copying.source import plain_filters, record_test, source_sessi
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
+from logctl.admin.topics.seals import own_settings
 from logctl.client.consuming.consumer import ConsumeOptions, partition_counts
 from logctl.client.names import check_name, or_near
-from logctl.client.positions import parse_position, parse_spans, ranges
+from logctl.client.positions import PositionKind, parse_position, parse_spans, ranges
 from logctl.client.producing.partitioner import KEY_HASHES, partitioner_named
 from logctl.common.errors import Declined, NotFound, OperationFailed, StalePlan, UsageError
 
 _ON_REQUEST: Final = "--allow-repeats turns transactions off"
 _ORIGIN_HEADERS_BYTES: Final = 1024
+_INHERITED: Final = (
+    "cleanup.policy",
+    "retention.ms",
+    "retention.bytes",
+    "delete.retention.ms",
+    "min.compaction.lag.ms",
+    "max.compaction.lag.ms",
+    "max.message.bytes",
+)
 
 
 class CopyRecords(NamedTuple):
@@ -63,6 +77,8 @@ class CopyRecords(NamedTuple):
     create: bool
     rate: float | None
     allow_repeats: bool
+    skip: str | None
+    given: dict[str, Any]
 
     def check(self) -> None:
         for name in filter(None, (self.source, self.target)):
@@ -85,17 +101,21 @@ class CopyRecords(NamedTuple):
         if wrong := [word for word in self.partitions if not (word.isdecimal() and len(word) < 10)]:
             raise UsageError(f"--partition {wrong[0]}: not a partition number")
         start, stop = parse_position(self.start or "beginning"), parse_position(self.stop or "end")
+        if start.kind is stop.kind is PositionKind.OFFSET and start.value > stop.value:
+            raise UsageError(f"--from {self.start} is after --to {self.stop}")
         return ConsumeOptions(start, stop, tuple(sorted({*map(int, self.partitions)})) or None, committed=True)
 
     # -- a repeated command ------------------------------------------------------------------------------------------
 
     def _digest(self) -> str:
         """Return a digest of the arguments that decide which records go where."""
-        decisive = self._replace(create=False, rate=None, allow_repeats=False, keeps_timestamps=True)
+        decisive = self._replace(
+            create=False, rate=None, allow_repeats=False, keeps_timestamps=True, skip=None, given={}
+        )
         return sha256(json.dumps(decisive).encode()).hexdigest()[:16]
 
-    def _unfinished(self, session: Session) -> tuple[JournalledPlan, RecordCopy] | None:
-        """Return this machine's last copy of the same records, if that copy has stopped halfway."""
+    def _last_copy(self, session: Session) -> tuple[JournalledPlan, RecordCopy, bool] | None:
+        """Return this machine's last copy with the same arguments, and whether that copy is over."""
         digest = self._digest()
         # Not the shared journal, which closes a plan that has failed at a refused record.
         for record in reversed(plans_in(Journal(), session.cluster.refresh(session.deadline).cluster_id)):
@@ -103,12 +123,46 @@ class CopyRecords(NamedTuple):
                 if step["action"] == COPY_ACTION and step["arguments"].get("request") == digest:
                     [copy] = copies_in(record.plan())
                     is_over = number in record.done or (record.state == FAILED and not read_progress(copy))
-                    return None if is_over or record.undone_by else (record, copy)
+                    return record, copy, is_over or bool(record.undone_by)
         return None
 
+    def _unfinished(self, session: Session) -> tuple[JournalledPlan, RecordCopy] | None:
+        last = self._last_copy(session)
+        return last[:2] if last and not last[2] else None
+
+    def _repeat_warnings(self, session: Session, copy: RecordCopy) -> Iterator[str]:
+        """Warn if the same command has copied some of these offsets. Raises Declined if that copy skipped one of them,
+        because the operator then probably wants only the skipped records."""
+        if not (last := self._last_copy(session)) or not (progress := read_progress(last[1])):
+            return
+        record, earlier, _ = last
+        if (earlier["source_id"], progress.target_ids) != (copy["source_id"], copy["target_ids"]):
+            return
+        firsts = {number: first for number, first, _ in copy["spans"]}
+        message = f"plan {record.plan_id} has already copied records of this range, which the target would get twice"
+        if not self.group and any(firsts.get(number, math.inf) <= offset for number, offset in progress.skipped):
+            advice = skipped_advice(session, copy, progress.skipped)
+            raise Declined(message, f"{advice}; to copy all records again, change the range, for example by --to end")
+        if any(firsts.get(number, end) < end for number, _, end in earlier["spans"]):
+            yield message
+
+    def _check_skip(self, copy: RecordCopy | None) -> None:
+        progress = read_progress(copy) if copy else None
+        if self.skip and not (progress and progress.refused == self.skip):
+            message = f"--skip-record {self.skip}: no unfinished copy with these arguments has stopped at that record"
+            raise UsageError(message, "use the command in the hint of the copy's last error")
+
     def _adjusted(self, copy: RecordCopy) -> RecordCopy:
+        self._check_skip(copy)
         reason = copy["repeats_because"] or (_ON_REQUEST if self.allow_repeats else "")
-        return {**copy, "rate": self.rate, "keeps_timestamps": self.keeps_timestamps, "repeats_because": reason}
+        return {
+            **copy,
+            "rate": self.rate,
+            "keeps_timestamps": self.keeps_timestamps,
+            "repeats_because": reason,
+            "skip": self.skip,
+            "given": self.given,
+        }
 
     def interrupted(self, session: Session) -> JournalledPlan | None:
         """Return the unfinished copy's plan, with this command's options such as --rate."""
@@ -132,6 +186,7 @@ class CopyRecords(NamedTuple):
                     checks.check_topics(session, source, copy)
                     lines = [f"continues the copy of plan {record.plan_id}"]
                     return ReadyPlan(_copy_plan(self._adjusted(copy), None, lines))
+            self._check_skip(None)
             return ReadyPlan(self._new_plan(session, source))
 
     # -- a new copy --------------------------------------------------------------------------------------------------
@@ -149,7 +204,7 @@ class CopyRecords(NamedTuple):
             checks.check_group(source, self.group)
         is_same_cluster = source.cluster.cluster_id == session.cluster.cluster_id
         warnings = list(self._warnings(source, is_same_cluster))
-        creation = self._creation(session, source, topic) if self.target else Plan("")
+        creation, new_settings = self._creation(session, source, topic) if self.target else (Plan(""), {})
         selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
         keep = record_test(source, self.source, self.filters)
         if self.target is None or self.at_most:
@@ -158,7 +213,7 @@ class CopyRecords(NamedTuple):
             selection.leave_out(
                 checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
             )
-        if selection.unrouted and not selection.origins:
+        if selection.unrouted and not (selection.origins or self.group):
             hint = "name a target instead; Connect needs errors.deadletterqueue.context.headers.enable=true"
             raise OperationFailed("; ".join(selection.unrouted_sentences()), hint)
         warnings += [*selection.warnings, *selection.unrouted_sentences()]
@@ -168,6 +223,8 @@ class CopyRecords(NamedTuple):
             notes = (f"topic {self.source} has no committed record {which}",)
             return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
         copy = self._arguments(session, source, topic, selection.spans, names)
+        copy["new_settings"] = new_settings
+        warnings += self._repeat_warnings(session, copy)
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
         plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
@@ -187,29 +244,35 @@ class CopyRecords(NamedTuple):
                 raise UsageError(f"topic {self.source} is both the source and the target", hint)
             yield f"topic {self.source} is both the source and the target, and will have the selected records twice"
 
-    def _creation(self, session: Session, source: Session, topic: Topic) -> Plan:
-        """Return the plan that creates the target, which is empty if the target exists."""
+    def _creation(self, session: Session, source: Session, topic: Topic) -> tuple[Plan, dict[str, str]]:
+        """Return the plan that creates the target, and the target's settings. Both are empty if the target exists."""
         assert self.target
         checks.require_right(session, "write", [self.target])
         if checks.existing_topics(session, [self.target]):
-            return Plan("")
+            return Plan(""), {}
         if not self.create:
             names = [entry.name for entry in session.cluster.refresh(session.deadline, None).topics]
             message = or_near(f"topic {self.target} does not exist", [self.target], {*names} - {self.source})
-            raise NotFound(
-                message, "add --create, or create the topic with the source's settings by `logctl topic clone`"
-            )
-        configs = {}
-        settings = checks.known_settings(source, [self.source]).get(self.source)
-        if settings and (self.origin_headers or "max.message.bytes" in settings.overrides):
-            limit = limit_of(settings.values, "max.message.bytes") + _ORIGIN_HEADERS_BYTES * self.origin_headers
-            configs["max.message.bytes"] = str(min(limit, 2**31 - 1))
+            raise NotFound(message, f"to create the topic, run `{copy_command(session, self.given, create=True)}`")
+        configs, warnings = dict[str, str](), []
+        if settings := checks.known_settings(source, [self.source]).get(self.source):
+            overrides = {name: value for name, value in settings.values.items() if name in settings.overrides}
+            own = own_settings(source.cluster, topic._replace(configs=overrides))
+            configs = {name: own[name] for name in _INHERITED if name in own}
+        else:
+            warnings.append(f"topic {self.target} gets the default retention: the source's settings cannot be read")
+        if self.origin_headers:  # compaction or a short retention would remove records that are set aside
+            limit = limit_of({**settings.values, **configs}, "max.message.bytes") if settings else 0
+            configs = {"cleanup.policy": "delete"}
+            if limit:
+                configs["max.message.bytes"] = str(min(limit + _ORIGIN_HEADERS_BYTES, 2**31 - 1))
         factor = min(topic.replication_factor, len(session.cluster.brokers))
         create = CreateTopic(
             self.target, len(topic.partitions), None if self.source_cluster else factor or None, configs
         )
         plan = create.plan(Snapshot())
-        return plan._replace(steps=tuple(step._replace(undo=None) for step in plan.steps))
+        steps = tuple(step._replace(undo=None) for step in plan.steps)
+        return plan._replace(steps=steps, warnings=(*plan.warnings, *warnings)), configs
 
     def _arguments(
         self, session: Session, source: Session, topic: Topic, spans: list[list[int]], names: Sequence[str]
@@ -230,6 +293,8 @@ class CopyRecords(NamedTuple):
         copy = RecordCopy(
             id=secrets.token_hex(6),
             request=self._digest(),
+            given=self.given,
+            skip=None,
             source=self.source,
             source_id=topic.id_text,
             source_cluster=self.source_cluster,
@@ -238,6 +303,7 @@ class CopyRecords(NamedTuple):
             filters=self.filters,
             targets={name: CopyTarget(partitions=counts[name], is_empty=name not in filled) for name in names},
             target_ids={name: target.id_text for name, target in existing.items()},
+            new_settings={},
             to_origin=self.target is None,
             origin_headers=self.origin_headers,
             partitioner=partitioner,
@@ -253,16 +319,11 @@ class CopyRecords(NamedTuple):
 
 def _copy_plan(copy: RecordCopy, count: int | None, lines: Sequence[str]) -> Plan:
     """Return the plan of the copy's step. `count`: the records, if they were counted."""
-    source = f"topic {copy['source']}" + (f" in cluster {copy['source_cluster']}" if copy["source_cluster"] else "")
-    route = f"of {source} to {targets_text(copy)}"
-    offsets = sum(end - first for _, first, end in copy["spans"])
-    amount = f"up to {counted(offsets, 'record')}" if count is None else counted(count, "record")
-    pace = f", {copy['rate']:,g} per second" if copy["rate"] else ""
     resource, reason = copy_resource(copy), copy["repeats_because"]
     return Plan(
-        f"copy records {route}",
+        f"copy records {route_text(copy)}",
         (Change(resource, None, {BY_STEP: True}),),
-        (Step(copy_records.name, f"copy {amount} {route}{pace}", copy, about=(resource,)),),
+        (Step(copy_records.name, copy_sentence(copy, count), copy, about=(resource,)),),
         warnings=(f"after an interruption no record is lost, but some may repeat: {reason}",) if reason else (),
         wants=SnapshotRequest(tuple(copy["targets"])),
         summary=(*lines, *_summary(copy)),
@@ -270,8 +331,10 @@ def _copy_plan(copy: RecordCopy, count: int | None, lines: Sequence[str]) -> Pla
 
 
 def _summary(copy: RecordCopy) -> Iterator[str]:
-    spans = join_names((f"{number}:{first}-{end}" for number, first, end in copy["spans"]), 8)
+    spans = spans_text(copy)
     yield f"offsets: {spans}; only committed records{' that match the filters' * any(copy['filters'].values())}"
+    if copy["skip"]:
+        yield f"skipped: the refused record {copy['skip']}"
     by_key = f"by the {copy['partitioner']} hash of the key"
     if not copy["keeps_partitions"]:
         yield f"partitions: {by_key}; the records without a key of one partition stay together"
@@ -281,7 +344,7 @@ def _summary(copy: RecordCopy) -> Iterator[str]:
         yield "partitions: each record keeps its partition number"
     yield f"timestamps: {'those of the source' if copy['keeps_timestamps'] else 'the time of the copy'}"
     if copy["origin_headers"]:
-        yield f"headers: logctl.origin.* are added, for `logctl record copy {copy_resource(copy).name} --to-origin`"
+        yield "headers: logctl.origin.* are added, with which --to-origin can send the copies back"
     if not copy["repeats_because"]:
         yield "delivery: each record once, by transactions; read_uncommitted consumers also see aborted copies"
     if copy["group"]:

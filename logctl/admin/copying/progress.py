@@ -20,12 +20,15 @@ from logctl.common.system.private_folders import make_private_folder
 @dataclass
 class CopyProgress:
     """`positions`: the next offset by partition. `expired`: the offsets that were deleted before they were read.
-    `unrouted`: the dead letters without a usable origin."""
+    `unrouted`: the dead letters without a usable origin. `refused`: PARTITION:OFFSET of the record that last stopped
+    the copy. `skipped`: the partition and the offset of each record that --skip-record has left out."""
 
     positions: dict[str, int] = field(default_factory=dict)
     target_ids: dict[str, str] = field(default_factory=dict)
     expired: int = 0
     unrouted: int = 0
+    refused: str = ""
+    skipped: list[list[int]] = field(default_factory=list)
 
 
 def read_progress(copy: RecordCopy) -> CopyProgress | None:
@@ -37,6 +40,14 @@ def read_progress(copy: RecordCopy) -> CopyProgress | None:
     except (OSError, ValueError, TypeError) as error:
         hint = "delete the file to go on; records may then be copied again"
         raise OperationFailed(f"the copy's progress in {_path(copy)} cannot be read: {error}", hint) from None
+
+
+def remaining_copy(copy: RecordCopy) -> RecordCopy:
+    """Return the copy with only the offsets that are left, and with the targets that its earlier runs have seen."""
+    if not (progress := read_progress(copy)):
+        return copy
+    spans = [[number, progress.positions.get(str(number), first), end] for number, first, end in copy["spans"]]
+    return {**copy, "spans": [span for span in spans if span[1] < span[2]], "target_ids": progress.target_ids}
 
 
 def save_progress(copy: RecordCopy, progress: CopyProgress) -> None:

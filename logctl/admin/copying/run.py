@@ -23,8 +23,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import (
     NAME_PREFIX,
     RecordCopy,
+    copy_command,
     copy_resource,
     progress_group,
+    skipped_advice,
     targets_text,
     transactional_id_of,
 )
@@ -47,7 +49,6 @@ from logctl.client.producing.transaction_errors import TransactionAbortable
 from logctl.client.producing.transactions import TransactionalProducer, TransactionPhase
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
-from logctl.common.system import shell_words
 
 _COMMIT_S: Final = 0.5
 _ABORT_S: Final = 15.0
@@ -100,11 +101,13 @@ class _CopyRun:
             raise
         self._await_markers()
         if refused:
+            self._progress.refused = f"{refused.partition}:{refused.offset}"
+            save_progress(copy, self._progress)
             raise self._refusal(refused)
         check_topics(self._session, self._source, copy)
         self._delete_temporary_group()
         yield from self._remains()
-        return explained(copy_resource(copy), self._sentence(earlier), {BY_STEP: True})
+        return explained(copy_resource(copy), self._sentence(earlier), {BY_STEP: True, "records": self._count})
 
     def _left(self) -> int:
         return sum(max(0, end - self._committed[number]) for number, end in self._ends.items())
@@ -155,6 +158,11 @@ class _CopyRun:
         self._committed = {number: max(first, stored.get(number, 0)) for number, first in self._committed.items()}
         if copy["group"]:
             self._reached = {number: offset for number, offset in self._committed.items() if number not in stored}
+        for number, offset in self._committed.items():
+            if copy["skip"] == f"{number}:{offset}":
+                self._committed[number] = self._reached[number] = offset + 1
+                if [number, offset] not in self._progress.skipped:
+                    self._progress.skipped.append([number, offset])
 
     def _copy_up_to(self, ends: dict[int, int]) -> Generator[Event, None, RefusedRecord | None]:
         """Copy up to these offsets, or up to a refused record, which is returned."""
@@ -283,6 +291,10 @@ class _CopyRun:
                 f"{counted(progress.expired, 'offset')} of topic {name} had been deleted before the copy read them"
             )
             yield Remains(warning("records-not-copied", message, topic=name, offsets=progress.expired), fails=True)
+        if progress.skipped:
+            message = f"skipped {counted(len(progress.skipped), 'refused record')} of topic {name}"
+            advice = skipped_advice(self._session, self._copy, progress.skipped)
+            yield Remains(warning("records-skipped", message, advice, topic=name, records=len(progress.skipped)))
         if progress.unrouted:
             message = f"left out {counted(progress.unrouted, 'record')} of topic {name} without a usable origin"
             advice = "to copy such records, select them and name a target"
@@ -295,6 +307,8 @@ class _CopyRun:
         parts = [f"copied {counted(self._count, 'record')} of topic {copy['source']} to {targets_text(copy)}"]
         if earlier:
             parts.append(f"earlier runs had finished {counted(earlier, 'offset')}")
+            if copy["group"]:
+                parts.append("records written since the copy began wait for the next run")
         elif not self._count and any(copy["filters"].values()):
             parts.append(
                 f"no record matches {' and '.join(plain_filters(copy['filters']).pattern_words()) or 'the filters'}"
@@ -303,24 +317,12 @@ class _CopyRun:
 
     def _refusal(self, refused: RefusedRecord) -> LogctlError:
         (partition, offset, cause), name = refused, self._copy["source"]
-        positions = self._committed | {partition: offset + 1}
-        rest = ",".join(
-            f"{number}:{positions[number]}-{end}" for number, end in self._ends.items() if positions[number] < end
+        command = copy_command(self._session, self._copy["given"], skip_record=self._progress.refused)
+        skip = (
+            f"to leave the record out, run `{command}`"
+            if self._left() > 1 or self._copy["group"]
+            else "no other record is left"
         )
-        skip = f"to leave the record out, copy the rest with --offsets {rest}" if rest else "no other record is left"
-        if group := self._copy["group"]:
-            words = [
-                "logctl",
-                "group",
-                "reset",
-                group,
-                "--topic",
-                f"{name}:{partition}",
-                "--to-offset",
-                str(offset + 1),
-            ]
-            where = " in the source's cluster" if self._copy["source_cluster"] else ""
-            skip = f"to leave the record out, first run `{shell_words.join(words)}`{where}"
         error = OperationFailed(
             f"the copy stopped after {counted(self._count, 'record')}, at topic {name}, partition {partition}, "
             f"offset {offset}: {cause.message}",

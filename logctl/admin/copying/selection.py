@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.origins import origin_of
 from logctl.admin.copying.source import batch_records, committed_reader
 from logctl.admin.listings.wording import counted, join_names, with_noun
@@ -54,7 +55,8 @@ class CopySelection:
             self.warnings.append(f"an open transaction ends the copy of {where}; later records are not copied")
         if options.spans and not self.spans:
             message = "; ".join([f"topic {topic} has no committed record at these offsets", *self.warnings])
-            raise OperationFailed(message, f"list the offsets with `logctl record offsets {topic}`")
+            command = command_for(source.target, f"logctl record offsets {topic}")
+            raise OperationFailed(message, f"list the offsets with `{command}`")
 
     def _offsets_of(self, group: str) -> dict[TopicPartition, int]:
         failures: dict[str, LogctlError] = {}

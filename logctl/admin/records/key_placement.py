@@ -119,11 +119,12 @@ def placement_warning(cluster: Cluster, topic: str, partitioner: str, option: st
     A topic that cannot be read in two seconds, or by this user, gives no warning. `option`: the words before the name
     of a partitioner that choose it."""
     count = partition_count(cluster, topic)
-    sample = _sample(cluster, topic) if count > 1 else set()
+    sample = newest_keys(cluster, topic) if count > 1 else set()
     return judged_placement(topic, sample, count, partitioner, option)
 
 
-def _sample(cluster: Cluster, topic: str) -> set[tuple[bytes, int]]:
+def newest_keys(cluster: Cluster, topic: str) -> set[tuple[bytes, int]]:
+    """Return some of the newest keys, each with its partition; no key if the topic cannot be read."""
     deadline, sample = Deadline(_SAMPLE_S), set[tuple[bytes, int]]()
 
     def turn() -> None:
@@ -170,6 +171,11 @@ def judged_placement(topic: str, sample: KeySample, count: int, partitioner: str
         if fits and earlier ** len(hashed) >= _CHANCE_ODDS:
             return f"{fault}; those keys fit {earlier} partitions, so partitions were probably added since"
     return f"{fault}; no single known partitioner fits all keys"
+
+
+def fitting_partitioners(sample: KeySample, count: int) -> list[str]:
+    """Return the partitioners that put every key of the sample where the key lies."""
+    return [name for name in KEY_HASHES if not _misplaced(sample, count, name)]
 
 
 def _misplaced(sample: KeySample, count: int, partitioner: str) -> list[tuple[bytes, int]]:

@@ -63,6 +63,7 @@ class RecordCommands(Commands):
         timestamps: Literal["keep", "now"] | None = None,
         partitioner: str | None = None,
         origin_headers: bool = False,
+        skip_record: str | None = None,
         allow_repeats: bool = False,
         from_context: str | None = None,
         from_bootstrap: Names | None = None,
@@ -75,7 +76,7 @@ class RecordCommands(Commands):
             source: The topic to read.
             target: The topic to write; omit it with --to-origin.
             to_origin: Send each dead letter back to the topic that its headers name.
-            create: Create a missing target, with the source's number of partitions.
+            create: Create a missing target, with the source's partition count, cleanup policy and retention.
             partition: Read only this partition.
             from_: Start at an offset, a time such as '10m ago', or -N for each partition's last N records.
             to: Stop before this offset or time.
@@ -94,6 +95,7 @@ class RecordCommands(Commands):
             partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: keep the
                 partition numbers if both topics have equally many partitions.
             origin_headers: Add the headers logctl.origin.*, with which --to-origin can send the copies back.
+            skip_record: Continue a copy without the refused record at which it stopped.
             allow_repeats: Use no transactions, so records may repeat after an interruption.
             from_context: Read the source from the cluster of this context; -C selects the target's cluster.
             from_bootstrap: Read the source from the cluster at this address.

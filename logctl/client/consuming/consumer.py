@@ -292,7 +292,7 @@ def _beyond(offset: int, held: dict[TopicPartition, Range]) -> OperationFailed:
     ends = ", ".join(f"{partition_text(key)} ends at offset {end}" for key, (_, end) in list(held.items())[:5])
     return OperationFailed(
         f"offset {offset} is beyond the end of the log: {ends}",
-        "use --from end with --follow to wait for new records",
+        "give a lower offset, or wait for new records with `record consume --from end --follow`",
     )
 
 

@@ -44,10 +44,18 @@ def page_command(browsing: TopicBrowsing) -> str:
     return _command("consume", browsing.topic, [*flags, "-o", "json", *_property_flags(browsing)])
 
 
-def copy_commands(browsing: TopicBrowsing, source: BrowsedRecord, target: RecordAddress) -> tuple[str, str]:
-    """The two ends of a pipeline that copies a record."""
-    offset = source.record.offset
-    reading = ["--offsets", f"{source.partition}:{offset}-{offset + 1}", "-o", "json", *_property_flags(browsing)]
+def copy_commands(
+    browsing: TopicBrowsing, source: BrowsedRecord, target: RecordAddress, partitioner: str
+) -> tuple[str, ...]:
+    """Return the command that copies a record, or the two ends of a pipeline if no hash chooses the partition."""
+    from logctl.admin.changes.registry import find
+    from logctl.client.producing.partitioner import KEY_HASHES
+
+    offsets = f"{source.partition}:{source.record.offset}-{source.record.offset + 1}"
+    if target.partition is None and partitioner in KEY_HASHES:
+        route = {"source": browsing.topic, "target": target.topic, "offsets": offsets}
+        return (find("record", "copy").command_line({**route, "timestamps": "now", "partitioner": partitioner}),)
+    reading = ["--offsets", offsets, "-o", "json", *_property_flags(browsing)]
     return _command("consume", browsing.topic, reading), produce_command(target, "--as-new")
 
 

@@ -6,10 +6,12 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from logctl.admin.contexts.record_settings import partitioner_of
 from logctl.admin.records.browse import BrowsedRecord, Record
 from logctl.admin.records.drafts import JSON, SCHEMA, TEXT
 from logctl.admin.records.json_layout import OPENING
-from logctl.common.errors import Declined, LogctlError, UsageError
+from logctl.client.producing.partitioner import partitioner_named
+from logctl.common.errors import Declined, UsageError
 from logctl.tui.dialogs.ask_screen import AskScreen
 from logctl.tui.records.editor_screen import EditorScreen
 from logctl.tui.records.record_address import RecordAddress, parse_address
@@ -98,21 +100,18 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
 
     def start(target: RecordAddress) -> None:
         def make(session: Session) -> WriteRun:
-            try:
-                record = browsing.read_again(session, source).record
-            except LogctlError:
-                app.call_from_thread(withdraw_command)  # it would copy whichever record has the offset now
-                raise
+            record = browsing.read_again(session, source).record
+            if not browsing.masks:  # with masks, a pipeline could write *** as data
+                partitioner = partitioner_named(partitioner_of(session.target, session.connection_settings))
+                app.call_from_thread(show_command, partitioner)
             return WriteRun(
                 session, record, target, subject, _when_written(app, browsing, target), (), browsing.format.decoded
             )
 
-        def withdraw_command() -> None:
-            job.command = ""
+        def show_command(partitioner: str) -> None:
+            job.command = app.shell_command(*copy_commands(browsing, source, target, partitioner))
 
-        # With masks, the pipeline could write *** as data.
-        command = "" if browsing.masks else app.shell_command(*copy_commands(browsing, source, target))
-        job = app.jobs.start("copy a record", command, make)
+        job = app.jobs.start("copy a record", "", make)
 
     def take(text: str, is_confirmed: bool) -> str:
         app.call_later(start, _copy_target(text))  # once this dialog is closed

@@ -137,7 +137,8 @@ class Topics(ResourceView):
         opens_row("topics.sql", "SQL query", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
         changes("topics.clone", "Clone", ("topic", "clone"), lambda items: {"source": items[0]["name"]}, "K", ONE),
         changes("topics.copy-records", "Copy records", ("record", "copy"),
-                lambda items: {"source": items[0]["name"], "target": None, "to_origin": False, "group": None}, "", ONE),
+                lambda items: {"source": items[0]["name"], "target": None, "to_origin": False, "create": False,
+                               "start": None, "stop": None, "group": None}, "", ONE),
     )  # fmt: skip
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:

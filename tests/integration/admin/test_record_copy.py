@@ -3,8 +3,10 @@
 import itertools
 import json
 import os
+import re
 import shlex
 from contextlib import suppress
+from zlib import crc32
 
 import pytest
 from kafka.partitioner import murmur2
@@ -18,11 +20,11 @@ from support.dashboard import dashboard
 from support.shared.record_copies import Stored, numbered, read, write
 
 from logctl import api
-from logctl.admin.changes.registry import find
-from logctl.admin.copying import run
+from logctl.admin.copying import consequences, run
 from logctl.admin.health.causes.model import set_aside_remedy
 from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.privacy import published
+from logctl.admin.records import key_placement
 from logctl.client.deadline import now_ms
 from logctl.client.producing import transactions
 from logctl.client.producing.transaction_requests import VERSION_1
@@ -74,6 +76,8 @@ def node(tmp_path_factory):
 def site(node, tmp_path, monkeypatch):
     for kind in ("config", "state", "cache"):
         monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
+    monkeypatch.setattr(consequences, "_READ_S", 60)
+    monkeypatch.setattr(key_placement, "_SAMPLE_S", 60)
     return Site(node.address)
 
 
@@ -311,8 +315,11 @@ def test_the_dashboard_has_a_form_for_the_copy(site):
     source, target = site.topic(numbered(5)), site.topic()
     with dashboard(site.address, "topics") as dash:
         dash.wait_for("topic-")
-        dash.app.call_later(dash.app.change, find("record", "copy"), {"source": source, "target": target})
-        dash.wait_for("logctl record copy")
+        [action] = [action for action in dash.app.view.actions if action.name == "topics.copy-records"]
+        dash.app.call_later(action.run, dash.app, [{"name": source}])
+        dash.wait_for("Create")
+        dash.burst(*target)
+        dash.wait_for(f"logctl record copy {source} {target}")
         dash.press("enter")
         dash.wait_for("go ahead")
         dash.press("y")
@@ -329,3 +336,97 @@ def test_a_failed_copy_continues_on_a_cluster_with_a_shared_journal(site, tmp_pa
         for _ in range(2):
             shared(f"record copy {source} {target} -y", 1)
         assert shared.values(target) == [0, 1, 2]
+
+
+def run_hint(done, code=0):
+    """Run the first command of the hint, with no cluster in the environment."""
+    words = shlex.split(re.search(r"`logctl (record copy .*?)`", done.err)[1])
+    assert "-b" in words
+    followed = run_command(*words, "-y", env=dict(os.environ))
+    assert followed.code == code, followed.err
+    return followed
+
+
+@pytest.mark.parametrize("flags", ["", "--allow-repeats", "--group skipping"])
+def test_the_hints_of_refusals_work_as_printed_and_repeat_no_record(site, flags):
+    records = [Stored(row % 2, None, (b"%d" % row).zfill(900 * (row in (4, 9)))) for row in range(10)]
+    source, target = site.topic([*records, Stored(1, None, b"10")], 2), site.topic((), 2, "max.message.bytes=500")
+    line = f"record copy {source} {target} --from 1 --grep 7 --invert {flags} -b {site.address} -y"
+    refusal = site(line, 1)
+    site(f"{line} --skip-record 0:3", 2)
+    finished = run_hint(run_hint(refusal, 1))
+    site(f"config set --topic {target} max.message.bytes=1MiB -y")
+    site(line, 0 if "group" in flags else 5)
+    assert site.values(target) == [2, 3, 5, 6, 8, 10]
+    run_hint(finished)
+    assert len({*site.values(target)}) == len(site.values(target)) == 7
+
+
+def placed(key_hash, partitions, prefix=b"k"):
+    keys = [b"%s%d" % (prefix, number) for number in range(30)]
+    return [Stored(key_hash(key) % partitions, key, b"0") for key in keys]
+
+
+def test_the_preview_warns_of_keys_that_meet_from_several_partitions(site, monkeypatch):
+    grown, even = site.topic(placed(crc32, 2) + placed(crc32, 3), 3), site.topic(placed(crc32, 3), 3)
+    target = site.topic(partitions=6)
+    moved = sum(old != new for old, new in zip(placed(crc32, 2), placed(crc32, 3), strict=True))
+    assert site.consequences(f"{grown} {target}")["key-order-lost"]["keys"] == moved
+    assert "key-order-lost" not in site.consequences(f"{grown} {even}") | site.consequences(f"{even} {target}")
+    monkeypatch.setattr(consequences, "_SAMPLED_RECORDS", 15)
+    assert "key-order-lost" in site.consequences(f"{grown} {target} -p 0 -p 1")
+    assert "key-order-lost" not in site.consequences(f"{even} {target}")
+
+
+def test_equal_partition_counts_with_another_partitioner_get_a_warning(site):
+    source, alike = site.topic(placed(crc32, 3), 3), site.topic(placed(crc32, 3), 3)
+    java = site.topic(placed(lambda key: murmur2(key) & 0x7FFFFFFF, 3, b"other"), 3)
+    for target in (java, site.topic(placed(len, 3), 3)):
+        assert "keys-misplaced" in site.consequences(f"{source} {target}")
+    for words in (alike, f"{java} --partitioner murmur2"):
+        assert "keys-misplaced" not in site.consequences(f"{source} {words}")
+
+
+def test_a_created_target_keeps_records_as_the_source_does_unless_they_are_set_aside(site):
+    source = site.topic(
+        [Stored(0, b"k", b"0", None, 1000)], config="cleanup.policy=compact --config retention.ms=12345"
+    )
+    assert "copies-expire" not in site.consequences(f"{source} {source}-new --create")
+    run_hint(site(f"record copy {source} {source}-new -b {site.address}", 1))
+    site(f"record copy {source} {source}-dlt --create --origin-headers")
+    plain, aside = (site(f"topic describe {source}-{end} -o json").out for end in ("new", "dlt"))
+    assert all(value in plain and value not in aside for value in ('"compact"', '"12345"'))
+
+
+def test_a_resumed_copy_previews_and_counts_what_is_left(site, before_second_commit):
+    source = site.topic(numbered(30))
+    words = f"{source} {source}-new --create --group {source}"
+    site(f"group reset {source} --topic {source} --to-offset 0 -y")
+    before_second_commit(press_ctrl_c)
+    site(f"record copy {words} --rate 40 -y", 130)
+    for line in (f"record copy {words}", "audit resume last"):
+        shown = site(f"{line} --dry-run").out
+        assert all(part in shown for part in ("up to 20 more records", "0:10-30", "no group reads")), shown
+    assert "wait for the next run" in site(f"record copy {words} -y").err
+
+
+def test_the_result_has_the_count_and_a_repeated_copy_warns(site):
+    source, target = site.topic(numbered(5)), site.topic()
+    with api.connect(site.address) as kafka:
+        [result] = kafka.record.copy(source, target).apply(yes=True).document["changes"]
+    assert result["now"]["records"] == 5
+    assert "already copied" in site.preview(f"{source} {target}")["warnings"][0]
+    site(f"record copy {source} {target} --from 4 --to 3 -y", 2)
+
+
+def test_a_group_moves_past_dead_letters_that_all_lack_an_origin(site):
+    source = site.topic(numbered(1))
+    for code in (4, 0):
+        site(f"record copy {source} --to-origin --group {source} -y", code)
+
+
+def test_the_topics_of_the_team_and_of_services_are_no_targets(site):
+    source = site.topic(numbered(1))
+    site("topic create _schemas --partitions 1 --config cleanup.policy=compact")
+    for target in ("_logctl_rules", "_schemas"):
+        site(f"record copy {source} {target} --create --dry-run", 5)

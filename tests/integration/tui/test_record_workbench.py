@@ -233,7 +233,7 @@ def test_another_record_at_the_shown_offset_is_neither_copied_nor_opened_nor_exp
         dash.wait_for("now has a different record")
         dash.burst("K", "enter")
         dash.wait_until(lambda: dash.app.jobs and dash.app.jobs[-1].state.over, "the copy to fail")
-        assert "| logctl record produce" not in dash.wait_for("now has a different record")
+        assert "logctl record" not in dash.wait_for("now has a different record")
     assert not list(tmp_path.iterdir())
 
 
@@ -260,7 +260,9 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
         dash.press("K")
         dash.wait_for("Write a copy")
         dash.burst("ctrl+u", *"copies", "enter")
-        in_shell(confirm(dash, "to topic copies"))
+        command = confirm(dash, "to topic copies")
+    assert command.startswith("logctl record copy orders copies")
+    in_shell(f"{command} -y")
     by_dashboard, by_shell = records_of(node, "copies")
     assert by_dashboard["partition"] != 1
     assert by_shell["timestamp"] >= by_dashboard["timestamp"]

@@ -63,5 +63,5 @@ def test_a_refused_record_is_named_and_the_hint_leaves_it_out(logctl, cluster, t
         refusal = logctl("record", "copy", source, target, "-y", code=1).err
         assert "partition 0, offset 20" in refusal
         assert values() == list(range(20))
-    logctl("record", "copy", source, target, "-y", *re.search(r"--offsets [\d:,-]+", refusal)[0].split())
+    logctl("record", "copy", source, target, "-y", *re.search(r"--skip-record [\d:]+", refusal)[0].split())
     assert values() == list(range(40))
