@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.listings.columns import USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.nodes.slow_disks import SlowFlushes
     from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 
@@ -41,7 +41,7 @@ class HeldReplica(TypedDict):
     is_future: Annotated[bool, "whether this is a future replica: the copy made by a move between log directories"]
 
 
-def _state(log_dir: ListedLogDir) -> str:
+def _state(log_dir: Mapping[str, Any]) -> str:
     states = ["cordoned"] if log_dir["cordoned"] else []
     if flush_ms := log_dir.get("slow_flush_ms"):  # a recording of an earlier release lacks the field
         states.append(f"slow: {flush_ms / 1000:.1f} s per flush")
@@ -85,7 +85,7 @@ def place(held: tuple[BrokerLogDir, LogDirReplica]) -> tuple[int, str, int, bool
     return log_dir.broker, replica.topic, replica.partition, replica.is_future
 
 
-def log_dir_row(log_dir: BrokerLogDir, slow_flushes: SlowFlushes) -> ListedLogDir:
+def log_dir_row(log_dir: BrokerLogDir, slow_flushes: Mapping[tuple[int, str], int]) -> ListedLogDir:
     well = log_dir.failure is None
     return {
         "name": f"{log_dir.broker}:{log_dir.path}",
