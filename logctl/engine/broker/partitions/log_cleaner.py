@@ -439,6 +439,7 @@ class LogCleaner:
         task.directory.space.measure()  # without the files of the abandoned round
         was_full = isinstance(problem, DiskFault) and task.directory.is_full
         self.failures[task.replica] = CleaningFailure(problem.message, now_ms + pause_ms, pause_ms, was_full)
+        self._due_ms = self._all_due_ms = now_ms
         self._log_event("compaction", f"{task.log.name} cannot be compacted: {problem.message}; {again}")
         if isinstance(problem, DamagedSegment):
             self._replicas.damages.found(DamagedReplica(task.replica, problem.suspicion))

@@ -159,6 +159,15 @@ def test_a_full_disk_is_tried_again_later_and_later(node: Assembled, monkeypatch
     assert len(committed(replica.log)) < 50
 
 
+def test_a_failed_round_does_not_delay_the_next_log(node: Assembled, monkeypatch: pytest.MonkeyPatch) -> None:
+    create(node, "other", cleanup_policy="compact", segment_bytes="1048576")
+    replicas = {update(node, 3, name) for name in ("table", "other")}
+    monkeypatch.setattr(CleaningTask, "advance", lambda task, rest: DiskFault("Writing to", "x", errno.ENOSPC))
+    node.pass_time(BACKOFF_MS)
+    node.pass_time(1)
+    assert node.broker.cleaner.failures.keys() == replicas
+
+
 def test_what_changes_while_a_log_is_cleaned(node: Assembled) -> None:
     """Retention waits, and a log that was cut meanwhile keeps what it has."""
     node.broker.cleaner.run = (tasks := list[CleaningTask]()).append
