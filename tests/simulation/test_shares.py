@@ -28,6 +28,13 @@ def play(nodes: int, seed: int) -> ShareSimulation:
     return simulation
 
 
+def test_an_operator_that_made_no_change_does_not_fail_the_recovery() -> None:
+    simulation = ShareSimulation(1, 1)
+    simulation.reassigner.change_probability = 0
+    simulation.run(0.02)
+    assert simulation.reassigner.progress >= 3
+
+
 @pytest.mark.parametrize(("nodes", "seed"), [(1, 1), (3, 4)])
 def test_every_invariant_holds(nodes: int, seed: int) -> None:
     deliveries = play(nodes, seed).ledger.deliveries()

@@ -119,6 +119,12 @@ class ShareSimulation(TransactionSimulation):
             self.reassigner,
         ]
 
+    def _begin_recovery(self) -> None:
+        """An operator that seldom acts might not even attempt the changes that prove its progress."""
+        assert self.reassigner is not None
+        self.reassigner.change_probability = max(self.reassigner.change_probability, 0.2)
+        super()._begin_recovery()
+
     def run(self, minutes: float) -> None:
         """Faults are too short for writes of the state to time out. So the timeout is shorter, and some writes fail for
         no other reason, whether or not they were stored."""
