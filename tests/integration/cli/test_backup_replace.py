@@ -155,6 +155,10 @@ def test_a_restore_that_a_foreign_record_has_stopped_is_finished_without_duplica
     site.produce("x")
     replace = advised(site.run(restore, 5))
     assert "flush.ms" not in settings(site)
+    with monkeypatch.context() as patch:
+        patch.setattr(restore_run.TopicJoin, "commit", stop)
+        site.run(replace, 1)
+    assert "flush.ms" not in settings(site)
     site.run(replace)
     assert (site.values(site.topic), site.values(site.topic, site.topic), settings(site)) == ("abcx", "cx", {})
 

@@ -108,6 +108,7 @@ class _TopicRestore:
         self._replaces = arguments.get("replace", False)
         self._store = open_backups(arguments["store"], session)
         self._existing = existing_topic(session, self._name)
+        self._was_closed = bool(self._existing and marker_of(self._existing.configs or {}))
         self._content = self._read_content()
         self._guard = RestoreGuard(self._cluster, self._name, self._deadline)
         self._consumers = RestoreConsumers(session, self._name, arguments["groups"], self._guard.protection)
@@ -154,7 +155,7 @@ class _TopicRestore:
         except (OtherRecords, OtherProducer) as error:
             self._name_changed_settings(error)
             if not self._replaces:
-                if self._is_unfinished and not marker_of(existing.configs or {}):
+                if self._is_unfinished and not self._was_closed:
                     self._guard.open()  # producers were using the topic before this run
                 raise
         yield from self._replace(awaited_topic(self._cluster, self._name, self._deadline))
@@ -248,7 +249,7 @@ class _TopicRestore:
                 join.refuse_merged()
             join.commit()
         except LogctlError:
-            if not self._is_unfinished:
+            if not (self._is_unfinished and self._was_closed):
                 with suppress(LogctlError):  # the error then says that the topic stays closed
                     self._guard.open()
             raise

@@ -39,6 +39,7 @@ from logctl.services.backup.model.retention import age_and_size, limits_for
 from logctl.services.backup.model.selection import SelectedTopic
 from logctl.services.backup.model.store import BackupStore
 from logctl.wire import compression
+from logctl.wire.closed_topics import SEAL_SETTINGS
 
 _OBJECTIONS: Final = ("INVALID_CONFIG", "POLICY_VIOLATION")
 _USUAL_DEFAULTS: Final = {"delete.retention.ms": "86400000"}
@@ -179,6 +180,13 @@ class SettingsChoice:
             if value := inherited(entry) if entry.is_set else entry.value:
                 defaults[entry.name] = value
         return defaults
+
+
+def check_seal_right(session: Session, name: str) -> None:
+    """Raise AccessDenied if the user may not seal a topic that is to be replaced."""
+    if denial := _change_denial(session, name, SEAL_SETTINGS):
+        denial.hint = "--replace needs alter-configs on the topic; get that right, or restore a copy with --as NAME"
+        raise denial
 
 
 def comeback_warnings(session: Session, names: Iterable[str]) -> list[str]:

@@ -36,7 +36,7 @@ from logctl.services.backup.admin.restore_groups import RestoreConsumers, existi
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
 from logctl.services.backup.admin.restore_records import PartitionRecords, refuse_damage
 from logctl.services.backup.admin.restore_run import RESTORE, RestoreArguments, final_changes
-from logctl.services.backup.admin.restore_settings import SettingsChoice, settings_text
+from logctl.services.backup.admin.restore_settings import SettingsChoice, check_seal_right, settings_text
 from logctl.services.backup.admin.restore_target import (
     RestoreNote,
     TargetCheck,
@@ -137,6 +137,8 @@ class TopicPlanner:
             replace_command=shell_words.to_stored(command),
             raised_from=choice.raised_from,
         )
+        if existing and self._replaces and state is not TargetState.ALIKE:
+            check_seal_right(session, name)
         if existing and state is TargetState.USED:
             refuse_producers(session, existing, self._content.partition_count, protection)
         if existing and is_taken_over:

@@ -54,3 +54,10 @@ def test_a_needed_setting_that_could_not_be_taken_back_is_refused_in_the_preview
     assert options in ann("audit undo last --dry-run", 8).err
     assert "you could not undo" in deletion.err
     ann(f"backup restore {options} -y")
+
+
+def test_a_replacement_that_could_not_seal_the_topic_is_refused_in_the_preview(ann):
+    lose(ann, "used", "retention.ms=7d")
+    ann("topic create used")
+    ann("record produce used")
+    assert "--replace needs alter-configs" in ann("backup restore --topic used --replace --dry-run", 8).err
