@@ -318,11 +318,7 @@ class _CopyRun:
     def _refusal(self, refused: RefusedRecord) -> LogctlError:
         (partition, offset, cause), name = refused, self._copy["source"]
         command = copy_command(self._session, self._copy["given"], skip_record=self._progress.refused)
-        skip = (
-            f"to leave the record out, run `{command}`"
-            if self._left() > 1 or self._copy["group"]
-            else "no other record is left"
-        )
+        skip = f"to leave the record out, run `{command}`"
         error = OperationFailed(
             f"the copy stopped after {counted(self._count, 'record')}, at topic {name}, partition {partition}, "
             f"offset {offset}: {cause.message}",
