@@ -52,6 +52,8 @@ _DOWNTIME_S: Final = 25.0
 """A consumer that starts after this time without members gets the whole patience."""
 _RESTART_S: Final = 360.0
 """How long a group in a crash loop may be without members. Kubernetes waits up to five minutes."""
+_CRASHED_MEMBER_S: Final = 100.0
+"""A member that crashes at once is listed for its predecessor's session and its own, of 45 s each."""
 _RECOVERED_SHARE: Final = 0.7
 _CONSOLE_GROUP: Final = "console-consumer-"
 """Without --group, Apache Kafka's console consumer has this prefix and never commits."""
@@ -272,8 +274,8 @@ class _Judge:
     @cached_property
     def _has_survivors(self) -> bool:
         """Return whether a member has outlasted the group's long rebalances."""
-        memberships = self._evidence.memberships
-        return not latest_until(memberships, self._rebalancing_s).members.isdisjoint(memberships[-1].members)
+        memberships, since_s = self._evidence.memberships, min(self._rebalancing_s, self._now_s - _CRASHED_MEMBER_S)
+        return not latest_until(memberships, since_s).members.isdisjoint(memberships[-1].members)
 
     @cached_property
     def _is_running(self) -> bool:

@@ -42,12 +42,14 @@ def samples(random):
 
 
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.parametrize("viewer", ["command", "watcher"])
+@pytest.mark.parametrize("viewer", ["command", "watcher", "late watcher"])
 def test_the_stall_stays_named_while_other_partitions_move(tmp_path, viewer, seed):
     path = tmp_path / "crash-loop.jsonl"
     path.write_text("\n".join(map(json.dumps, samples(Random(seed)))))
     player, times_s = Player(Recording(path)), range(2, DURATION_S - 30, 30)
-    said = player.watch(times_s) if viewer == "watcher" else {at_s: player.command(at_s) for at_s in times_s}
+    if viewer == "late watcher":
+        times_s = range(NAMED_FROM_S + 12 * seed, DURATION_S, 5)
+    said = player.watch(times_s) if "watcher" in viewer else {at_s: player.command(at_s) for at_s in times_s}
     due = [statement for at_s, statement in said.items() if at_s >= NAMED_FROM_S]
     assert {tuple(title.split(" ", 2)[2] for title in statement.warnings) for statement in due} == {
         ("is stalled and keeps restarting",)
