@@ -157,15 +157,15 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         remedies = [_show_members(backlog)]
     elif verdict.blames_record and entry.oldest_offset is not None and not entry.is_shared:
         remedies.append(set_aside_remedy(entry.topic, entry.partition, entry.oldest_offset))
-        remedies.append(
-            _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
-        )
-        if backlog.members:
+        skip: dict[str, object] = {"to_offset": entry.oldest_offset + 1}
+        if backlog.members or verdict.progress == "restarting":  # such a consumer may have joined by then
+            skip["remove_members"] = True
             hint += (
                 "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
                 "--remove-members`; the removed members then rejoin, which rewinds those that have read past "
                 "their commit"
             )
+        remedies.append(_reset("skip the group's next record", backlog, [_name(entry)], **skip))
     detail = _position_text(evidence, backlog, stuck)
     if backlog.low_quota:
         detail += f"; {backlog.low_quota.shortfall_text}"

@@ -171,6 +171,12 @@ def test_health_lists_a_late_sick_group_however_little_of_the_log_is_read(name):
     assert_none({when: one for when, one in said.items() if when[0] >= due_s and not one.causes})
 
 
+def test_the_skip_of_a_crash_loop_removes_members_also_between_two_runs():
+    causes = [cause for one in statements("crash-loop", "watcher").values() for cause in one.causes]
+    skips = [fix["command"] for cause in causes for fix in cause["remedies"] if fix["change"] == "group reset"]
+    assert {"--remove-members" in command for command in skips} == {True}
+
+
 @pytest.mark.parametrize("every_s", [5, 10, 15, 20])
 def test_an_endless_rebalance_stays_named_at_any_interval(every_s):
     story, fault = story_of("endless-rebalance"), FAULTS["endless-rebalance"]
