@@ -175,3 +175,22 @@ def test_idle_fetches_do_not_multiply_with_the_leaders_and_delay_no_write(monkey
         assert [one.error_code for one in produced] == [0]
 
     cluster.run_script(script())
+
+
+def test_a_node_without_a_controller_does_not_spin() -> None:
+    cluster = ScriptedCluster()
+
+    def script() -> Script:
+        yield cluster.all_unfenced
+        for node_id in (2, 3):
+            cluster.keep_down(node_id)
+            cluster.machines[node_id].end("kill")
+        yield 10.0
+        ticks, ticked = [], cluster.node_ticked
+        cluster.node_ticked = lambda machine: (ticks.append(machine), ticked(machine))
+        yield 1.0
+        assert 0 < len(ticks) < 100
+        for node_id in (2, 3):
+            cluster.allow_start(node_id)
+
+    cluster.run_script(script())

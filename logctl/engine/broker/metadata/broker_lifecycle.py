@@ -128,7 +128,9 @@ class BrokerLifecycle:
     def next_deadline_ms(self) -> int | None:
         if self.stage is Stage.CATCHING_UP:
             return None if self._opening is None else 0
-        return None if self._in_flight or self.stage is Stage.GONE else self._due_ms
+        if self._in_flight or self.stage is Stage.GONE:
+            return None
+        return self._due_ms if self._metadata.leader_id >= 0 else self._clock() + _RETRY_MS
 
     def _is_unanswered(self, now_ms: int) -> bool:
         return self.stage is Stage.LEAVING and now_ms - self._answered_ms >= _LEAVE_UNANSWERED_MS
