@@ -9,8 +9,6 @@ from uuid import UUID
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
-from logctl.admin.contexts.service_kinds import KINDS
-from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in
 from logctl.admin.copying.checks import known_settings
@@ -19,6 +17,7 @@ from logctl.admin.copying.source import batch_records, committed_reader, destina
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.key_placement import fitting_partitioners, newest_keys, partition_count, placement_warning
+from logctl.admin.records.record_view import find_registry
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
 from logctl.client.admin.configs import broker_settings
 from logctl.client.deadline import Deadline, now_ms
@@ -225,7 +224,7 @@ def _foreign_schemas(session: Session, source: Session, schemas: set[int | UUID]
             suspects = [schema for schema in theirs if ours.get(schema) != theirs[schema]]
             fault = "for which the target's registry has another schema or none"
     if suspects:
-        message = f"the records have {with_noun('schema id', suspects)} of the source's registry, {fault}"
+        message = f"the records have schema {with_noun('id', suspects)} of the source's registry, {fault}"
         advice = "consumers must use the source's registry, or get its schemas by `logctl schema export` and `import`"
         yield warning("foreign-schema-ids", message, advice, ids=list(map(str, suspects)))
 
@@ -234,7 +233,7 @@ def _schema_texts(session: Session, schemas: list[int | UUID]) -> dict[int | UUI
     """Return the schemas that the cluster's registry has, or None if no registry is known."""
     from logctl.schemas.registry_client import SchemaRegistryClient
 
-    if (service := find_service(session, KINDS["registry"])) is None:
+    if (service := find_registry(session)) is None:
         return None
     registry = SchemaRegistryClient(service, Deadline(session.deadline.timeout_s))
     ids = {schema: registry.id_of_guid(str(schema)) if isinstance(schema, UUID) else schema for schema in schemas}

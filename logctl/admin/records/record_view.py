@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.record_settings import RecordSettings
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
@@ -14,6 +14,9 @@ from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.masks import Masked, has_field_rules, parse_masks
 from logctl.admin.records.schemas import RecordSchemas
 from logctl.common.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.security.http_json import JsonService
 
 
 class RecordView(NamedTuple):
@@ -27,9 +30,13 @@ class RecordView(NamedTuple):
         """Use the session's registry from now on, if it has one. Nothing is sent to it. Raises UsageError."""
         if not self.schemas.has_registry:
             with suppress(AmbiguousService, LocalServiceDown):  # records can be shown without their schemas
-                registry = find_service(session, KINDS["registry"])
-                self.schemas.use_registry(registry, session.timeout_s, session.front_end.warn)
+                self.schemas.use_registry(find_registry(session), session.timeout_s, session.front_end.warn)
         return self
+
+
+def find_registry(session: Session) -> JsonService | None:
+    """Return the schema registry of the session's cluster, if one is known."""
+    return find_service(session, KINDS["registry"])
 
 
 def record_view(

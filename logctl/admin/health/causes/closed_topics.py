@@ -52,7 +52,7 @@ def closed_topic_cause(topic: ClosedTopic) -> Cause:
     if topic.marker and not topic.marker.purpose:
         hints.append(
             f"this machine has no record of the topic's earlier {' and '.join(topic.marker.own)}; "
-            f"`logctl backup restore --topic {topic.name} --as NAME --dry-run` shows the saved settings"
+            f"`{_restore_command(topic.name)} --as NAME --dry-run` shows the saved settings"
         )
     return cause(
         "change-abandoned",
@@ -66,11 +66,15 @@ def closed_topic_cause(topic: ClosedTopic) -> Cause:
     )
 
 
+def _restore_command(name: str) -> str:
+    return f"logctl backup restore --topic {name}"
+
+
 def _known_restore(record: JournalledPlan | None, name: str) -> _KnownRestore:
     """Return what this plan says of the topic's restore from a backup."""
     from logctl.admin.restoring.other_producers import OtherProducer
 
-    command = f"logctl backup restore --topic {name} --replace"
+    command = f"{_restore_command(name)} --replace"
     if record is None:
         return _KnownRestore(command)
     for number, step in enumerate(record.document["steps"]):
@@ -128,7 +132,7 @@ def _ways_to_give_up(topic: ClosedTopic, restore: _KnownRestore) -> Iterator[Rem
         yield _settings_template(topic)
     if topic.entry:
         label = "give up, and use the topic as it is" + (f" ({_ONLY_SAVED})" if restore.replaces else "")
-        yield read_remedy(label, ["backup", "restore", "--topic", topic.name, "--give-up", *restore.store_options])
+        yield read_remedy(label, [*_restore_command(topic.name).split()[1:], "--give-up", *restore.store_options])
 
 
 def _settings_template(topic: ClosedTopic) -> Remedy:
