@@ -198,6 +198,20 @@ class Queue:
     broken: bool = False
     is_known: bool = False
     """A batch was acknowledged. Until then one batch is sent at a time: a leader takes any sequence as the first."""
+    recent: list[SentBatch] = field(default_factory=list)
+
+    def add(self, batch: SentBatch) -> None:
+        self.next_sequence += len(batch.values)
+        self.batches.append(batch)
+        self.recent = [*self.recent, batch][-IN_FLIGHT_MAX:]
+
+    @property
+    def is_full(self) -> bool:
+        """Whether a new batch must wait. A leader recognises a repetition only among a producer's last five batches,
+        so an acknowledgement behind an unacknowledged batch makes no room."""
+        if not self.batches:
+            return False
+        return not self.is_known or (len(self.recent) == IN_FLIGHT_MAX and self.batches[0] is self.recent[0])
 
 
 class IdempotentProducer(SimulatedProducer):
@@ -257,12 +271,10 @@ class IdempotentProducer(SimulatedProducer):
 
     def _one_more(self, partition: Partition) -> None:
         queue = self._queues.setdefault(partition, Queue())
-        most = IN_FLIGHT_MAX if queue.is_known else 1
-        if queue.broken or len(queue.batches) >= most or not self.session.reaches_leader(partition):
+        if queue.broken or queue.is_full or not self.session.reaches_leader(partition):
             return
         batch = self.new_batch(partition, self.producer_id, 0, queue.next_sequence)
-        queue.next_sequence += len(batch.values)
-        queue.batches.append(batch)
+        queue.add(batch)
         self.send(partition, batch)
 
     def accepted(self, partition: Partition, batch: SentBatch) -> None:
