@@ -73,11 +73,11 @@ class Node:
             raise
         assert answers(self.address, timeout_s), self.diary
 
-    def stop(self) -> None:
+    def stop(self, timeout_s: float = STOP_TIMEOUT_S) -> None:
         """Stop it in order and wait for its end."""
         node = local_nodes.describe(self.log_dir)
         assert node.pid == self.pid, "the node has died"
-        stop(node, STOP_TIMEOUT_S)
+        stop(node, timeout_s)
         self._end()
 
     def kill(self) -> None:
