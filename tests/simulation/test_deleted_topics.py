@@ -1,4 +1,4 @@
-"""Nothing of a deleted topic stays in memory, neither in the nodes nor in the connections that wrote to it."""
+"""A deleted topic leaves nothing in the memory of nodes and connections, and breaks no waiting response."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from support.fakes.scripted_cluster import Script, ScriptedCluster
+from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
 from support.retained_objects import entries
 
 from logctl.engine.simulation.session import SimulatedSession
@@ -82,3 +82,38 @@ def test_deleted_topics_leave_nothing_in_memory(monkeypatch: pytest.MonkeyPatch)
 
     cluster.run_script(script())
     assert {where: count for where, count in grown[0].items() if count >= TOPICS / 2 and where not in BOUNDED} == {}
+
+
+@pytest.mark.parametrize(("fate", "hinted"), [("kept", [2]), ("deleted", []), ("recreated", [])])
+def test_a_delayed_produce_response_names_leaders_only_of_existing_topics(fate: str, hinted: list[int]) -> None:
+    cluster = ScriptedCluster()
+    cluster.attempted["other"] = 1
+    create = CreateTopicsRequest(topics=[CreatableTopic("other", -1, -1, [CreatableReplicaAssignment(0, [2])])])
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1, 2, 3])
+        broker = cluster.machines[1].node.broker
+        cluster.ask(1, create, 7)
+        yield lambda: "other" in broker.image.topics
+        mend = cluster.stop_fetches(3, 1)
+        data = PartitionProduceData(0, bytes(build_batch([NewRecord(None, b"1", (), cluster.now_ms())])))
+        topics = [TopicProduceData("", broker.image.topics[name].topic_id, [data]) for name in (TOPIC, "other")]
+        cluster.ledger.sending((topics[0].topic_id, 0), [1])
+        written = cluster.ask(1, ProduceRequest(acks=-1, timeout_ms=60_000, topic_data=topics), 13)
+        yield lambda: cluster.replica(1).awake and cluster.replica(1).log.end_offset
+        if fate != "kept":
+            cluster.ledger.topics["other"].may_be_gone = True
+            cluster.ask(1, DeleteTopicsRequest(topics=[DeleteTopicState("other")]), 6)
+            yield lambda: "other" not in broker.image.topics
+        if fate == "recreated":
+            cluster.attempted["other"] = 1
+            cluster.ask(1, create, 7)
+            yield lambda: "other" in broker.image.topics
+        mend()
+        yield lambda: written
+        accepted, refused = (topic.partition_responses[0] for topic in written[0].responses)
+        assert (accepted.error_code, refused.error_code) == (errors.NONE, errors.NOT_LEADER_OR_FOLLOWER)
+        assert [refused.current_leader.leader_id] == (hinted or [-1])
+        assert [endpoint.node_id for endpoint in written[0].node_endpoints] == hinted
+
+    cluster.run_script(script())

@@ -136,7 +136,7 @@ def _answer(broker: Broker, request: Request[ProduceRequest], outcomes: Outcomes
 
     response = ProduceResponse(topics)
     if not all_appended:
-        response.node_endpoints = _endpoints(broker, request, response)
+        _add_leader_hints(broker, request, response)
     return AfterAppend(response, waits, without, _only(outcomes))
 
 
@@ -207,7 +207,7 @@ def _produce_in_portions(broker: Broker, request: Request[ProduceRequest]) -> It
     for several, number, leader_epoch, discard_count in appended:
         outcome = several[number]
         if code := _error_since_append(outcome, request.body.acks, leader_epoch, discard_count):
-            several[number] = ProduceOutcome(_kept(broker, request, outcome, WireError(code)))
+            several[number] = ProduceOutcome(_kept(outcome, WireError(code)))
     broker.reply(request, _answer(broker, request, outcomes, broker.clock()))
 
 
@@ -281,7 +281,7 @@ def _add_delayed(broker: Broker, request: Request[ProduceRequest], outcomes: Out
         answers = []
         for place, (topic, several) in enumerate(outcomes):
             errors_of = [broken.get((place, number)) for number in range(len(several))]
-            kept = [_kept(broker, request, one, error) for one, error in zip(several, errors_of, strict=True)]
+            kept = [_kept(one, error) for one, error in zip(several, errors_of, strict=True)]
             answers.append((topic, kept))
         return answer_parts(request, _response(broker, request, answers))
 
@@ -301,26 +301,22 @@ def _add_delayed(broker: Broker, request: Request[ProduceRequest], outcomes: Out
 def _refuse(broker: Broker, request: Request[ProduceRequest]) -> Refuse:
     """How requests like this one, with one batch each, are answered when it turns out later that it failed."""
     topic = request.body.topic_data[0]
-    name = topic_name(broker.metadata.image, topic.name, topic.topic_id)  # now: it may be deleted when that is asked
     place = TopicProduceData(topic.name, topic.topic_id)
     like: Request[Any] = Request(
         request.api_key, request.version, 0, request.client_id, None, request.peer, request.received_ms
     )  # without the batch, which lies in a buffer that is used again
 
     def refuse(correlation_id: int, index: int, error: WireError) -> bytes:
-        answer = _with_leader(broker, like, name, _failed(index, error))
-        response = _response(broker, like, [(place, [answer])])
+        response = _response(broker, like, [(place, [_failed(index, error)])])
         return b"".join(answer_parts(replace(like, correlation_id=correlation_id), response))
 
     return refuse
 
 
-def _kept(
-    broker: Broker, request: Request[ProduceRequest], outcome: ProduceOutcome, error: WireError | None
-) -> PartitionProduceResponse:
+def _kept(outcome: ProduceOutcome, error: WireError | None) -> PartitionProduceResponse:
     if error is None or outcome.replica is None:
         return outcome.answer
-    return _with_leader(broker, request, outcome.replica.topic, _failed(outcome.answer.index, error))
+    return _failed(outcome.answer.index, error)
 
 
 def refused(request: Request[ProduceRequest], error: WireError) -> ProduceResponse | None:
@@ -343,7 +339,6 @@ def _check_and_append(
     check: ProduceCheck | None,
     now_ms: int,
 ) -> ProduceOutcome:
-    name = topic.name
     try:
         name = topic_name(broker.metadata.image, topic.name, topic.topic_id)
         replica = _replica_for(broker, request, name, data.index)
@@ -355,7 +350,7 @@ def _check_and_append(
             replica.check_serving()
             check.admit(replica, data.records)
     except WireError as error:
-        return ProduceOutcome(_with_leader(broker, request, name, _failed(data.index, error)))
+        return ProduceOutcome(_failed(data.index, error))
     return _append(broker, request, replica, data, now_ms)
 
 
@@ -371,7 +366,7 @@ def _append(
         return ProduceOutcome(_failed(data.index, WireError(errors.KAFKA_STORAGE_ERROR, fault.message)))
     except WireError as error:
         _count_unappended(broker, replica, error.code)
-        answer = _with_leader(broker, request, replica.topic, _failed(data.index, error))
+        answer = _failed(data.index, error)
         if error.code not in _SAYS_NOTHING_OF_THE_LOG and _is_one_batch(data.records):
             answer.log_start_offset = replica.log.start_offset
         return ProduceOutcome(answer)
@@ -437,16 +432,6 @@ def _unless_lost(outcome: ProduceOutcome, lost: Lost) -> PartitionProduceRespons
     return _failed(outcome.answer.index, WireError(errors.KAFKA_STORAGE_ERROR, message))
 
 
-def _with_leader(
-    broker: Broker, request: Request[ProduceRequest], name: str, answer: PartitionProduceResponse
-) -> PartitionProduceResponse:
-    if request.version >= 10 and answer.error_code == errors.NOT_LEADER_OR_FOLLOWER:
-        leader = leader_of(broker, request, name, answer.index)
-        if leader is not None:
-            answer.current_leader = LeaderIdAndEpoch(leader.node_id, leader.epoch)
-    return answer
-
-
 def _response(
     broker: Broker,
     request: Request[ProduceRequest],
@@ -455,21 +440,26 @@ def _response(
     response = ProduceResponse(
         responses=[TopicProduceResponse(topic.name, topic.topic_id, several) for topic, several in answers]
     )
-    response.node_endpoints = _endpoints(broker, request, response)
+    _add_leader_hints(broker, request, response)
     return response
 
 
-def _endpoints(broker: Broker, request: Request[ProduceRequest], response: ProduceResponse) -> list[NodeEndpoint]:
-    """The addresses of the leaders that the answers name."""
+def _add_leader_hints(broker: Broker, request: Request[ProduceRequest], response: ProduceResponse) -> None:
+    """Name the leaders of the partitions that this node does not lead, with their addresses (KIP-951).
+
+    A topic may have been deleted while the response waited; its partitions get no hint.
+    """
     named: dict[int, NodeEndpoint] = {}
     for topic in response.responses:
-        for one in topic.partition_responses:
-            if one.current_leader.leader_id >= 0:
-                name = topic_name(broker.metadata.image, topic.name, topic.topic_id)
-                leader = leader_of(broker, request, name, one.index)
-                if leader is not None and leader.host:
+        for answer in topic.partition_responses:
+            if answer.error_code != errors.NOT_LEADER_OR_FOLLOWER or request.version < 10:
+                continue
+            name = broker.image.topic_names.get(topic.topic_id, topic.name)
+            if (leader := leader_of(broker, request, name, answer.index)) is not None:
+                answer.current_leader = LeaderIdAndEpoch(leader.node_id, leader.epoch)
+                if leader.host:
                     named[leader.node_id] = NodeEndpoint(leader.node_id, leader.host, leader.port, leader.rack)
-    return list(named.values())
+    response.node_endpoints = list(named.values())
 
 
 def _unanswered(broker: Broker, request: Request[ProduceRequest], outcomes: Outcomes) -> Answer:
