@@ -11,15 +11,10 @@ from collections.abc import Callable
 import pytest
 from support.fakes import planted_in_replicas as planted
 from support.fakes.planted import Plant
-from support.fakes.scripted_cluster import Script, ScriptedCluster, start_with_topic
+from support.fakes.scripted_cluster import Script, ScriptedCluster, reassign, start_with_topic
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.wire import errors
-from logctl.wire.messages.alter_partition_reassignments import (
-    AlterPartitionReassignmentsRequest,
-    ReassignablePartition,
-    ReassignableTopic,
-)
 from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
 
 pytestmark = pytest.mark.slow
@@ -181,16 +176,9 @@ def _two_others(cluster: ScriptedCluster) -> tuple[int, int]:
     return first, second
 
 
-def _reassign(cluster: ScriptedCluster, replicas: list[int]) -> Script:
-    wanted = ReassignableTopic("orders", [ReassignablePartition(0, replicas)])
-    moved = cluster.ask(replicas[0], AlterPartitionReassignmentsRequest(topics=[wanted]), 1)
-    yield lambda: moved
-    assert not moved[0].responses[0].partitions[0].error_code
-
-
 def _make_leader(cluster: ScriptedCluster, node_id: int) -> Script:
     """Let this node lead the partition."""
-    yield from _reassign(cluster, [node_id, *(one for one in (1, 2, 3) if one != node_id)])
+    yield from reassign(cluster, [node_id, *(one for one in (1, 2, 3) if one != node_id)])
     request = ElectLeadersRequest(election_type=0, topic_partitions=[TopicPartitions("orders", [0])])
     elected = cluster.ask(node_id, request, 2)
     yield lambda: elected
@@ -234,7 +222,7 @@ def test_a_removed_replica_is_deleted_and_no_longer_served() -> None:
         yield from start_with_topic(cluster, [1, 2])
         first = cluster.produce(1, 1)
         yield lambda: first
-        yield from _reassign(cluster, [3, 2])
+        yield from reassign(cluster, [3, 2])
         yield lambda: cluster.partition.replicas == (3, 2) and cluster.leads(3)
         yield lambda: cluster.replica(1) is None
         refused = cluster.produce(1, 2, acks=1)
@@ -261,7 +249,7 @@ def test_both_copies_of_an_interrupted_move_are_set_aside_after_a_reassignment()
         machine.end("kill")
         machine.disk.mkdirs("/data/b/orders-0" if held == "/data/a" else "/data/a/orders-0")
         cluster.keep_down(1)
-        yield from _reassign(cluster, [2, 3])
+        yield from reassign(cluster, [2, 3])
         yield lambda: cluster.partition.replicas == (2, 3)
         cluster.allow_start(1)
         yield cluster.all_unfenced
@@ -331,7 +319,7 @@ def test_the_first_follower_joins_only_with_the_records_that_await_the_leaders_f
         produced = [cluster.produce(1, value) for value in range(1, 31)]
         yield lambda: cluster.replica(1).log.written_end == len(produced)
         cluster.machines[2].node.server.flushers[0].slowest_s = 0.05
-        yield from _reassign(cluster, [1, 2])
+        yield from reassign(cluster, [1, 2])
         yield lambda: 2 in cluster.partition.isr
         assert cluster.replica(2).log.flushed_end == len(produced)
         flusher.is_stalled = False

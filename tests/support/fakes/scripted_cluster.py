@@ -16,6 +16,11 @@ from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.machine import Machine
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.wire import errors
+from logctl.wire.messages.alter_partition_reassignments import (
+    AlterPartitionReassignmentsRequest,
+    ReassignablePartition,
+    ReassignableTopic,
+)
 from logctl.wire.messages.create_topics import (
     CreatableReplicaAssignment,
     CreatableTopic,
@@ -196,6 +201,14 @@ def start_with_topic(cluster: ScriptedCluster, replicas: list[int], **configs: s
     assert not answers[0].topics[0].error_code, answers[0].topics[0].error_message
     yield lambda: TOPIC in cluster.ledger.topics
     yield lambda: cluster.leads(replicas[0]) and all(cluster.replica(one) is not None for one in replicas)
+
+
+def reassign(cluster: ScriptedCluster, replicas: list[int]) -> Script:
+    """Begin a reassignment of the partition, through the first of these replicas."""
+    wanted = ReassignableTopic(TOPIC, [ReassignablePartition(0, replicas)])
+    moved = cluster.ask(replicas[0], AlterPartitionReassignmentsRequest(topics=[wanted]), 1)
+    yield lambda: moved
+    assert not moved[0].responses[0].partitions[0].error_code
 
 
 def find_first_coordinator(cluster: ScriptedCluster, node_id: int) -> Script:

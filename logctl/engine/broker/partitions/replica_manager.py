@@ -76,6 +76,9 @@ class ReplicaManager:
         self.new_id = new_id
         self._by_name: dict[tuple[str, int], ReplicaLocation] = {}
         self._by_id: dict[tuple[bytes, int], Replica] = {}
+        self._unopened: set[tuple[bytes, int]] = set()
+        """Partitions whose log a disk fault kept from opening. They have no replica until the directories are reopened:
+        a new replica would discard the log's checkpoints, and report its records as lost."""
         self._openings = LogLoader(disk, self.files, self._defaults, log_event, new_id)
         self._now_ms = 0
         self.moves = LogDirMoves(disk, self.files, appends, log_event, new_id, self._moved)
@@ -186,11 +189,11 @@ class ReplicaManager:
                 left += self._leave(topic, number)
                 continue
             replica = self.get(topic.name, number)
-            if replica is None:
+            if replica is not None:
+                self._take_office(replica, partition)
+            elif (topic.topic_id, number) not in self._unopened:
                 self._open(topic, number, partition, None)
                 opened += 1
-            else:
-                self._take_office(replica, partition)
         if left:  # before their checkpoints go: these partitions may return with the same topic id
             self.removals.rename_all()
         return opened
@@ -282,6 +285,7 @@ class ReplicaManager:
                 self._adopt(location, partition)
                 return
             self._by_name.pop((topic.name, number), None)
+            self._unopened.add((topic.topic_id, number))
             if isinstance(fault := problem.__cause__ or problem, DiskFault):
                 self.faults.fail_at(location, fault)  # its log may need recovery, so a refusal closes the directory too
             return
@@ -388,6 +392,7 @@ class ReplicaManager:
 
     def _leave(self, topic: TopicImage, number: int) -> bool:
         """Others hold this partition now; returns whether this node had a replica."""
+        self._unopened.discard((topic.topic_id, number))
         location = self._by_name.pop((topic.name, number), None)
         self._by_id.pop((topic.topic_id, number), None)
         if location is not None:
