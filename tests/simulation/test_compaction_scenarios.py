@@ -10,7 +10,7 @@ from support.fakes.planted_in_storage import (
     continues_a_first_copy_from_another_leader,
     expires_tombstones_that_a_replica_lacks,
 )
-from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
+from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, reassign, start_with_topic
 from support.generators.logs import marker
 
 from logctl.wire.records import NewRecord, build_batch
@@ -119,6 +119,44 @@ def test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more() -> N
         yield lambda: cluster.leads(2) and 3 in cluster.partition.isr
         assert cluster.keys(3) == {b"committed", b"other"}
         yield lambda: cluster.replica(3).log.first_copy is None
+
+    cluster.run_script(script())
+
+
+def test_a_replica_that_was_removed_and_added_while_its_broker_was_down_is_copied_again() -> None:
+    cluster = CompactedCluster()
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1, 3], **COMPACTED)
+        yield from cluster.write_obsolete_records()
+        yield from cluster.stop(3)
+        yield from reassign(cluster, [1])
+        yield from cluster.end_obsolete_records()
+        yield from cluster.compact(1)
+        assert not cluster.has_tombstone_or_abort_marker(1)
+        yield from reassign(cluster, [1, 3])
+        cluster.allow_start(3)
+        yield lambda: 3 in cluster.partition.isr
+        assert cluster.keys(3) == {b"committed", b"other"}
+
+    cluster.run_script(script())
+
+
+def test_an_added_replica_continues_its_copy_after_a_restart() -> None:
+    cluster = CompactedCluster()
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1, 2], **COMPACTED)
+        yield from cluster.write_obsolete_records()
+        yield from cluster.end_obsolete_records()
+        yield from reassign(cluster, [1])  # so that no record is of the current leader epoch
+        cluster.faults.cables[3, 1].slowest_s = 0.1
+        yield from reassign(cluster, [1, 3])
+        yield lambda: (replica := cluster.replica(3)) is not None and replica.awake and replica.log.flushed_end
+        assert cluster.replica(3).log.end_offset < cluster.replica(1).high_watermark
+        cluster.machines[3].end("kill")
+        yield lambda: 3 in cluster.partition.isr
+        assert not any("log was emptied" in line for line in cluster.trace.lines)
 
     cluster.run_script(script())
 

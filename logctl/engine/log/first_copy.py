@@ -3,6 +3,10 @@
 A leader keeps the tombstones and markers that such a replica lacks. The other replicas may have removed them before the
 copy began, together with the records that they apply to. So the copy cannot continue from another leader: it might keep
 a record from the first leader, and never get its tombstone or its abort marker.
+
+A replica that a reassignment is adding counts as such a copy even without the mark. Its log may be left from an earlier
+assignment whose end the broker missed, and no tombstone was kept for it in between. The removal of a replica begins a
+leader epoch, so a log that was appended to in the current epoch belongs to the current assignment.
 """
 
 from __future__ import annotations

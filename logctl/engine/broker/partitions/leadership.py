@@ -57,6 +57,7 @@ def follow(replica: Replica, partition: PartitionRegistration) -> None:
     if replica.leader_epoch != partition.leader_epoch:
         replica.followers, replica.leader_high_watermark = None, UNKNOWN
     replica.leader_id, replica.leader_epoch, replica.is_held = partition.leader, partition.leader_epoch, False
+    replica.adding = partition.adding
     replica.isr, replica.size = partition.isr, len(partition.replicas)
     replica.verify_epochs()
     if replica.refusal != errors.KAFKA_STORAGE_ERROR:

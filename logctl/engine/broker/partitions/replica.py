@@ -52,6 +52,7 @@ class Replica(WatchKey):
         "_open",
         "_pending_batches",
         "_staged",
+        "adding",
         "arrivals",
         "awake",
         "closed_at",
@@ -122,6 +123,8 @@ class Replica(WatchKey):
         """The high watermark that the checkpoint has from before the start."""
         self.leader_high_watermark = UNKNOWN
         """The high watermark of the leader, as of its last response to this follower."""
+        self.adding: tuple[int, ...] = ()
+        """On a follower, the brokers that a reassignment is adding to the partition."""
         self.learned_replicated = -1, 0
         """A leader epoch, and the `replicated_offset` that its leader has reported to this follower."""
         self.leader_id = NOBODY

@@ -127,10 +127,12 @@ class FetchPosition(NamedTuple):
 class PartitionFetchState:
     """One partition that is copied."""
 
-    __slots__ = ("pause_ms", "replica", "resume_ms")
+    __slots__ = ("appended_in_epoch", "pause_ms", "replica", "resume_ms")
 
     def __init__(self, replica: Replica) -> None:
         self.replica = replica
+        self.appended_in_epoch = -1
+        """The partition's leader epoch at the last append; the records may be of older epochs."""
         self.pause_ms = 0
         self.resume_ms = 0
 
@@ -453,11 +455,12 @@ class Fetcher:
             if _may_have_missed_a_marker(replica, fetched.log_start_offset):
                 self._restart_at(replica, fetched.log_start_offset, now_ms)
             if fetched.records and take_space_for_copy(replica, self._node.node_id, fetched.records):
-                if _must_copy_again(replica, fetched.high_watermark):
+                if _must_copy_again(copied, self._node.node_id, fetched.high_watermark):
                     self._restart_at(replica, fetched.log_start_offset, now_ms, _BEGUN_ELSEWHERE)
                     return
                 _mark_first_copy(replica, fetched.high_watermark)
                 self._copy(replica, fetched.records, now_ms)
+                copied.appended_in_epoch = replica.leader_epoch
             elif replica.space.is_full and (fetched.records or copied.is_behind):
                 self._pause_while_full(copied, now_ms)
             replica.learn_high_watermark(fetched.high_watermark)
@@ -520,12 +523,17 @@ def _by_topic(keys: dict[Key, Any]) -> dict[bytes, list[int]]:
     return found
 
 
-def _must_copy_again(replica: Replica, high_watermark: int) -> bool:
-    """Whether the log is an incomplete first copy from an earlier leader."""
+def _must_copy_again(copied: PartitionFetchState, node_id: int, high_watermark: int) -> bool:
+    """Return whether the log may lack tombstones or markers that the leader has removed (`log/first_copy.py`)."""
+    replica = copied.replica
     log, copy = replica.log, replica.log.first_copy
-    if copy is None or copy.leader_epoch == replica.leader_epoch:
+    if copy is not None and log.end_offset < copy.end_offset:
+        is_from_earlier_epoch = copy.leader_epoch != replica.leader_epoch
+    elif node_id in replica.adding and log.config.compacts:
+        is_from_earlier_epoch = replica.leader_epoch not in (copied.appended_in_epoch, log.leader_epoch)
+    else:
         return False
-    return log.local_start_offset < log.end_offset < min(copy.end_offset, high_watermark)
+    return is_from_earlier_epoch and log.local_start_offset < log.end_offset < high_watermark
 
 
 def _mark_first_copy(replica: Replica, high_watermark: int) -> None:
