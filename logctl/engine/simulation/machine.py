@@ -66,6 +66,7 @@ class Machine:
         self.starts = 0
         self.faulty = False
         self.suspended = False
+        self._stop_task: asyncio.Task[None] | None = None
         self.may_forget_producers = False
         """The disk may have refused the only snapshot that knows batches which this process has removed."""
         self.bucket: SimulatedBucket | None = None
@@ -282,7 +283,8 @@ class Machine:
         if how in ("stop", "reopen"):
             self.go_on()
             node.stopping = True
-            self._world.loop.create_task(self._stop(node, reopens=how == "reopen")).add_done_callback(self._stopped)
+            self._stop_task = self._world.loop.create_task(self._stop(node, reopens=how == "reopen"))
+            self._stop_task.add_done_callback(self._stopped)
             return
         self._live = self._state(node, groups=False) if how == "kill" else {}
         self.disk = self.disk.kill() if how == "kill" else self.disk.crash()
@@ -330,7 +332,7 @@ class Machine:
         self._end(power=power, reopens=reopens)
 
     def _stopped(self, task: asyncio.Task[None]) -> None:
-        error = task.exception()
+        error = None if task.cancelled() else task.exception()
         if isinstance(error, ProcessEnds):
             self.process_ended()
         elif error is not None:
@@ -351,6 +353,9 @@ class Machine:
             self._live, self.may_forget_producers = {}, False
         node, self.node = self.node, None
         self.suspended = False
+        if self._stop_task is not None:
+            self._stop_task.cancel()  # or the ended process would finish its flushes later
+            self._stop_task = None
         if node is not None:
             node.end()
         if not reopens:
