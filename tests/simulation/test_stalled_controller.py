@@ -96,8 +96,9 @@ def test_a_node_that_is_busy_for_seconds_changes_nothing(role: str, pause_s: flo
         busy = cluster.machines[chosen(cluster, role)]
         busy.suspend()
         produced = cluster.produce(cluster.partition.leader, 1)
+        busy.later(pause_s, busy.go_on)
+        yield from report_busy(cluster, busy.node_id)
         yield pause_s
-        busy.go_on()
         yield lambda: produced
         yield 10.0
         assert (cluster.fenced, cluster.controller_id(), cluster.partition) == (set(), *before)
@@ -246,7 +247,8 @@ def test_a_broker_that_is_slow_again_and_again_is_fenced_once() -> None:
         slow, fenced = chosen(cluster, "follower"), []
         for _ in range(3):
             cluster.machines[slow].suspend()
-            yield 12.0
+            yield from report_busy(cluster, slow)
+            yield 10.5
             fenced.append(cluster.fenced)
             cluster.machines[slow].go_on()
             yield from cluster.watch()

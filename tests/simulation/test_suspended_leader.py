@@ -45,13 +45,13 @@ def test_a_restart_does_not_delay_the_fencing_of_another_node(end, restarted_rol
     cluster.run_script(script())
 
 
-def test_a_controller_in_a_busy_cluster_gets_one_session_from_its_last_response():
+def test_a_controller_in_a_busy_cluster_gets_one_session_and_time_to_find_its_successor():
     cluster = Cluster()
 
     def script():
         yield from start_with_topic(cluster, [1, 2, 3])
         for node in cluster.nodes:
             node.broker.controller_tasks.punctuality.note_busy(node.broker.clock())
-        assert 8.0 < (yield from cluster.fencing_time_s(cluster.controller_id())) < 9.5
+        assert 10.0 < (yield from cluster.fencing_time_s(cluster.controller_id())) < 11.5
 
     cluster.run_script(script())

@@ -46,6 +46,8 @@ _SHORT_SESSION_MS: Final = 1500
 _REGULAR_AFTER: Final = 4
 """With fewer heartbeats in a row on time, a broker's silence must last twice as long to count as a hang."""
 _FIRST_HEARTBEAT_MS: Final = 300
+_FINDING_SUCCESSOR_MS: Final = 2000
+"""A controller that was only busy needs so long to find its successor, before it can send a heartbeat."""
 _LONGEST_STRETCH: Final = 8
 _STRETCH_HALVED_AFTER_MS: Final = 300_000
 
@@ -144,6 +146,8 @@ class Sessions:
         long election it may have been waiting like all others."""
         if broker_id in self._heartbeat_ms and self._adapts and now_ms - heard_ms < 2 * HANG_MS:
             self._on_time[broker_id] = _REGULAR_AFTER
+            if not self._is_punctual(now_ms):
+                heard_ms = min(heard_ms + _FINDING_SUCCESSOR_MS, now_ms)
             earliest_ms = now_ms - self.timeout_of(broker_id, now_ms) + _FIRST_HEARTBEAT_MS
             self._heartbeat_ms[broker_id] = max(heard_ms, earliest_ms)
 
