@@ -55,7 +55,8 @@ class JournalLimits(NamedTuple):
     lap_ms: int = 30_000
 
 
-class JournalTask(NamedTuple):
+@dataclass(slots=True)
+class JournalTask:
     """`run` may be called in any thread, and raises DiskFault. If it returns, `finish` is called in the broker's
     thread, and returns the logs whose flushed end has moved."""
 

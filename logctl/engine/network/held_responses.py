@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
 from logctl.engine.broker.partitions.delayed_produce import DelayedResponse
@@ -18,7 +19,8 @@ class Doubt(Protocol):
         """What to send now that appends are lost; None to close the connection."""
 
 
-class HeldResponses(NamedTuple):
+@dataclass(slots=True)
+class HeldResponses:
     """Answers that leave with a flush, or with what is in front of them (ticket 0)."""
 
     ticket: int

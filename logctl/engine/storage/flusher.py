@@ -12,9 +12,9 @@ whole file system is synced once instead.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from operator import attrgetter
-from queue import SimpleQueue
 from threading import Thread
 from time import perf_counter
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -76,7 +76,9 @@ class Flusher:
         self.finished_rounds = 0
         self._post = post
         self._done = done
-        self._rounds: SimpleQueue[tuple[Work, Sequence[JournalTask]] | None] = SimpleQueue()
+        self._rounds: list[tuple[Work, Sequence[JournalTask]]] = []
+        self._wakeup, self._wakeup_writer = os.pipe()
+        """A queue would wake the thread while the caller still holds the interpreter's lock."""
         self._volumes: dict[str, Volume] = {}
         self._thread = Thread(target=self._run, name="flusher", daemon=True)
         self._thread.start()
@@ -85,20 +87,25 @@ class Flusher:
         """Begin a round with these flushes and tasks. Only while not `busy`."""
         assert not self.busy
         self.busy = True
-        self._rounds.put((work, tasks))
+        self._rounds.append((work, tasks))
+        os.write(self._wakeup_writer, b"\0")
 
     def close(self) -> None:
         """Finish the round that runs and stop the thread."""
-        self._rounds.put(None)
+        if self._wakeup_writer < 0:
+            return
+        os.write(self._wakeup_writer, b"\0")
         self._thread.join()
+        os.close(self._wakeup)
+        os.close(self._wakeup_writer)
+        self._wakeup_writer = -1
         for volume in self._volumes.values():
             volume.close()
         self._volumes.clear()
 
     def _run(self) -> None:
-        while (waiting := self._rounds.get()) is not None:
-            self._run_round(*waiting)
-            del waiting  # it holds the files open
+        while os.read(self._wakeup, 1) and self._rounds:
+            self._run_round(*self._rounds.pop())
 
     def _run_round(self, work: Work, tasks: Sequence[JournalTask]) -> None:
         begun_s = ended_s = perf_counter()
