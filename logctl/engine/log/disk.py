@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import errno
 import fcntl
+import mmap
 import os
 import re
 from collections.abc import Callable, Sequence
@@ -34,6 +35,8 @@ Buffer = bytes | bytearray | memoryview
 
 _BUFFERS_PER_CALL = 1000  # the kernel takes 1,024 at once
 _READ_BYTES = 64 << 10
+_ALIGNED_BUFFER_BYTES = 256 << 10
+BLOCK_BYTES = 4096
 _NOT_WRITABLE = (errno.EROFS, errno.EPERM, errno.EACCES)
 CLEANED = ".cleaned"
 """The suffix of the output of compaction, which gets no space from the reserve file: a segment would take all of it."""
@@ -108,6 +111,10 @@ class Disk(Protocol):
     """A tree of directories and files. Paths are strings with `/` between the parts."""
 
     def open(self, path: str, create: bool = False) -> File: ...
+    def open_direct(self, path: str) -> File:
+        """Open an existing file only for writes of whole blocks, each of which is followed by `sync`.
+        The file's first block may be overwritten with zeros."""
+
     def mkdirs(self, path: str) -> None: ...
     def listdir(self, path: str) -> list[str]: ...
     def rename(self, source: str, target: str) -> None: ...
@@ -275,6 +282,27 @@ class _ReadOnlyFile(RealFile):
             raise _fault("Writing to", self.path, error) from None
 
 
+class _DirectFile(RealFile):
+    """A file with O_DIRECT and O_DSYNC: one system call takes a write past the page cache and makes it durable."""
+
+    __slots__ = ("_aligned",)
+
+    def __init__(self, path: str) -> None:
+        super().__init__(-1, path)
+        self._aligned = memoryview(mmap.mmap(-1, _ALIGNED_BUFFER_BYTES))
+        self._fd = os.open(path, os.O_WRONLY | os.O_CLOEXEC | os.O_DIRECT | os.O_DSYNC)
+
+    def pwritev(self, buffers: Sequence[Buffer], position: int) -> None:
+        data = b"".join(buffers)
+        size = len(data)
+        aligned = self._aligned[:size] if size <= _ALIGNED_BUFFER_BYTES else memoryview(mmap.mmap(-1, size))
+        aligned[:] = data
+        super().pwritev((aligned,), position)
+
+    def sync(self) -> None:
+        """Do nothing, because each write was durable when it returned."""
+
+
 def _without_access_times(fd: int) -> int:
     """Keep reads from changing the file's inode, as every first read after an append would, also with relatime."""
     if hasattr(os, "O_NOATIME"):
@@ -295,6 +323,14 @@ class RealDisk:
                 with suppress(OSError):
                     return _ReadOnlyFile(os.open(path, os.O_RDONLY | os.O_CLOEXEC), path)
             raise _fault("Opening", path, error) from None
+
+    def open_direct(self, path: str) -> File:
+        if hasattr(os, "O_DIRECT"):
+            with suppress(OSError, DiskFault):  # some file systems refuse the flag, and others the first write
+                file = _DirectFile(path)
+                file.pwritev([bytes(BLOCK_BYTES)], 0)
+                return file
+        return self.open(path)
 
     def mkdirs(self, path: str) -> None:
         try:

@@ -24,9 +24,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.engine.log.disk import Disk, DiskFault, File, RealDisk, Volume
+from logctl.engine.log.disk import BLOCK_BYTES, Disk, DiskFault, File, RealDisk, Volume
 from logctl.engine.log.journal_files import (
-    BLOCK_BYTES,
     FILE_NAMES,
     FOLDER,
     MANY_SEGMENTS,
@@ -199,7 +198,7 @@ class FlushJournal:
             disk.sync_dir(folder)
             disk.sync_dir(self._log_dir)
             self._volume = Volume(self._log_dir) if isinstance(disk, RealDisk) else None
-            self._files = files
+            self._files = [disk.open_direct(file.path) for file in files]
         except DiskFault:
             with suppress(DiskFault):
                 remove_journal(disk, self._log_dir)

@@ -25,7 +25,7 @@ from typing import Final
 
 from logctl.engine.log.checkpoints import remove_clean_shutdown
 from logctl.engine.log.directory import read_topic_id
-from logctl.engine.log.disk import Disk, DiskFault, File, sync_volume
+from logctl.engine.log.disk import BLOCK_BYTES, Disk, DiskFault, File, sync_volume
 from logctl.engine.log.scan import Scanner
 from logctl.engine.log.strays import keep_journal_batches
 from logctl.wire.checksum import crc32c
@@ -34,7 +34,6 @@ from logctl.wire.records import iter_batches
 FOLDER: Final = "flush-journal.needs-logctl"
 """Apache Kafka refuses a log directory with this folder, and so cannot start without the journal's records."""
 FILE_NAMES: Final = ("a.journal", "b.journal")
-BLOCK_BYTES: Final = 4096
 MANY_SEGMENTS: Final = 256
 """More segments are synced with their whole file system."""
 _VERSION: Final = 1

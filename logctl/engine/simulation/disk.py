@@ -294,6 +294,9 @@ class SimulatedDisk:
             self._change_name(path, inode)
         return SimulatedFile(self, path, inode)
 
+    def open_direct(self, path: str) -> File:
+        return self.open(path)
+
     def mkdirs(self, path: str) -> None:
         for directory in [*_parents(path), path]:
             if directory not in self._names:

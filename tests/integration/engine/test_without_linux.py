@@ -15,7 +15,7 @@ LIKE_MACOS = """
 import os, resource, select, socket, sys
 
 vars(os).pop("memfd_create", None)  # which a Python built for an old glibc lacks
-del os.eventfd, os.fdatasync, select.epoll, socket.MSG_MORE, socket.TCP_KEEPIDLE
+del os.O_DIRECT, os.eventfd, os.fdatasync, select.epoll, socket.MSG_MORE, socket.TCP_KEEPIDLE
 sys.modules.pop("selectors", None)
 setrlimit = resource.setrlimit
 setrlimit(resource.RLIMIT_NOFILE, (256, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import fcntl
 import os
 from random import Random
 
@@ -13,7 +14,7 @@ from logctl.engine.broker.partitions.log_dirs import LogDir
 from logctl.engine.log import disk as disk_module
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import prepare
-from logctl.engine.log.disk import CLEANED, DiskFault, RealDisk
+from logctl.engine.log.disk import BLOCK_BYTES, CLEANED, DiskFault, RealDisk
 from logctl.engine.log.flush_journal import FlushJournal, JournalLimits
 from logctl.engine.log.journal_files import FOLDER, replay_journal
 from logctl.engine.log.segment import OpenFiles
@@ -214,3 +215,25 @@ def test_a_failed_sync_is_reported_to_every_later_sync_of_the_file(tmp_path, mon
     for _ in range(2):
         with pytest.raises(DiskFault, match="Input/output error"):
             file.sync()
+
+
+@pytest.mark.parametrize("refused", [None, "open", "pwrite"])
+@pytest.mark.parametrize("blocks", [1, 100])
+def test_direct_writes_are_synchronous_or_fall_back_to_a_sync(tmp_path, monkeypatch, refused, blocks):
+    path, data, synced = tmp_path / "journal", Random(0).randbytes(blocks * BLOCK_BYTES), []
+    path.write_bytes(bytes(2 * BLOCK_BYTES))
+
+    def refuse_once(*arguments):
+        patch.undo()
+        raise OSError(errno.EINVAL, "Invalid argument")
+
+    with pytest.MonkeyPatch.context() as patch:
+        if refused:
+            patch.setattr(os, refused, refuse_once)
+        file = RealDisk().open_direct(str(path))
+    monkeypatch.setattr(disk_module, "fsync", lambda descriptor, data_only: synced.append(descriptor))
+    file.pwritev([data], BLOCK_BYTES)
+    file.sync()
+    assert path.read_bytes() == bytes(BLOCK_BYTES) + data
+    is_synchronous = fcntl.fcntl(file.fileno(), fcntl.F_GETFL) & os.O_DSYNC
+    assert synced == ([] if is_synchronous and not refused else [file.fileno()])
