@@ -369,7 +369,9 @@ class Appender:
             log.unflushed.has_new_names = True
         file = segment.file()
         file.pwritev(staged, segment.size)
-        segment.size += sum(map(len, staged))
+        size = sum(map(len, staged))
+        segment.size += size
+        log.open_files.note_append(segment, staged, size)
         log.has_grown = True
         if log.unflushed.files.get(file.path) is file or log.open_files.may_hold(file):
             log.unflushed.files[file.path] = file

@@ -113,7 +113,7 @@ class FlushJournal:
         position = log.active.size - size
         try:
             file = log.active.file()
-            data = file.pread(size, position)
+            data = log.open_files.kept_append(log.active, position, size) or file.pread(size, position)
         except DiskFault:
             return False
         if len(data) < size:

@@ -39,6 +39,8 @@ SUFFIXES: Final = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
 UNKNOWN: Final = -2
 _COPY_BYTES: Final = 1 << 20
 _SEARCHED_AT_ONCE_BYTES: Final = 1 << 20
+_KEPT_APPEND_BYTES: Final = 8 << 10
+_KEPT_APPENDS: Final = 256
 
 
 class OpenFiles:
@@ -57,6 +59,22 @@ class OpenFiles:
         """Sentences for the node's log about index files that a lookup has missed. The owner may clear them."""
         self.journals: dict[str, FlushJournal] = {}
         """By log directory."""
+        self._appends: dict[Segment, tuple[int, bytes]] = {}
+        """The position and the bytes of the last append of some segments."""
+
+    def note_append(self, segment: Segment, batches: list[memoryview], size: int) -> None:
+        """Keep a copy of a small append at the segment's end, which the journal and waiting fetches read next."""
+        if size > _KEPT_APPEND_BYTES:
+            self._appends.pop(segment, None)
+            return
+        if len(self._appends) >= _KEPT_APPENDS:
+            self._appends.clear()
+        self._appends[segment] = segment.size - size, b"".join(batches)
+
+    def kept_append(self, segment: Segment, position: int, size: int) -> bytes | None:
+        """Return these bytes of the segment if they are its last append, and a copy was kept."""
+        kept_position, data = self._appends.get(segment, (-1, b""))
+        return data if kept_position == position and len(data) == size else None
 
     def leave_journal(self, log_path: str) -> None:
         """Make sure that no replay of a flush journal writes earlier batches into this folder. Raises DiskFault."""
@@ -83,6 +101,7 @@ class OpenFiles:
 
     def forget(self, segment: Segment) -> None:
         """Its file is renamed or removed, or not needed any more."""
+        self._appends.pop(segment, None)
         if isinstance(file := self._files.pop(segment, None), RealFile):
             self._released.add(file)
 

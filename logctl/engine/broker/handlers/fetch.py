@@ -503,7 +503,7 @@ def _partition_data(
         _NO_SNAPSHOT,
         aborted,
         -1,
-        b"" if records is None else records,
+        b"" if records is None else records.data or records,
     )
 
 

@@ -16,15 +16,16 @@ class RangeFile(Protocol):
 class FileRange:
     """`length` bytes from `position` on. Holding it holds the file open, whatever becomes of the log meanwhile.
 
-    Its len() is `length`, so that the codec can announce it like bytes.
+    Its len() is `length`, so that the codec can announce it like bytes. `data`: the same bytes, if they are in memory.
     """
 
-    __slots__ = ("file", "length", "position")
+    __slots__ = ("data", "file", "length", "position")
 
-    def __init__(self, file: RangeFile, position: int, length: int) -> None:
+    def __init__(self, file: RangeFile, position: int, length: int, data: bytes | None = None) -> None:
         self.file = file
         self.position = position
         self.length = length
+        self.data = data
 
     def __len__(self) -> int:
         return self.length

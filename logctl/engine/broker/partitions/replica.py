@@ -506,7 +506,7 @@ class Replica(WatchKey):
         log = self.log
         position, size = log.history.recent_range(offset, up_to_offset)  # the usual read, at the end of the log
         if 0 < size <= max_bytes and offset >= log.start_offset and log.open_files.may_hold(file := log.active.file()):
-            return FileRange(file, position, size)
+            return FileRange(file, position, size, log.open_files.kept_append(log.active, position, size))
         found = log.read(offset, max_bytes, up_to_offset, minimum_one_batch)
         return FileRange(found.file, found.position, found.length) if found.file is not None else None
 

@@ -237,3 +237,21 @@ def test_direct_writes_are_synchronous_or_fall_back_to_a_sync(tmp_path, monkeypa
     assert path.read_bytes() == bytes(BLOCK_BYTES) + data
     is_synchronous = fcntl.fcntl(file.fileno(), fcntl.F_GETFL) & os.O_DSYNC
     assert synced == ([] if is_synchronous and not refused else [file.fileno()])
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_kept_append_always_equals_the_file(seed):
+    random, disk = Random(seed), SimulatedDisk(Random(seed))
+    log = open_log(disk, "/data/orders-0")
+    ranges, hits = set(), 0
+    for _ in range(60):
+        position = log.active.size
+        append(log, batch(size=random.choice((20, 20, 30, 9000))))
+        ranges.add((position, log.active.size - position))
+        for position, size in ranges:
+            if kept := log.open_files.kept_append(log.active, position, size):
+                assert kept == log.active.file().pread(size, position)
+                hits += 1
+        if random.random() < 0.4:
+            log.truncation.truncate_to(max(0, log.end_offset - random.randint(1, 3)))
+    assert hits
