@@ -1,4 +1,4 @@
-"""How long writing stands still when a leader goes: killed, or stopped in order; Apache Kafka and our nodes in one run.
+"""How long writing stands still when a leader goes: killed, stopped in order or suspended; both engines in one run.
 
     .venv/bin/python tests/bench/failover.py [--kills 30] [--stops 10] [--peer-kills 5] [--peer-stops 10] [--json FILE]
 
@@ -9,6 +9,7 @@ reconnect.backoff.max.ms: it would wait up to 10 s with calling a node that was 
 between two acknowledgements from a moment before until a second after the first one that came in. Then the node is
 started again, and the next goes when all are in sync. In the end everything is read: each acknowledged record has to be
 there once. The gaps of kills in which the leader was the active controller, too, are told beside the others.
+`--suspensions N` also suspends the leader N times, each time just after the restart of another node.
 """
 
 from __future__ import annotations
@@ -79,6 +80,11 @@ class Trio:
 
     def stop(self, node_id: int) -> None:
         self._signal(node_id, signal.SIGTERM)
+
+    def suspend(self, node_id: int) -> int:
+        """Suspend the node, and return its process id."""
+        self._signal(node_id, signal.SIGSTOP)
+        return self._going
 
     def _signal(self, node_id: int, number: signal.Signals) -> None:
         pid = self._process(node_id)
@@ -194,6 +200,30 @@ class Stage:
         wait(lambda: self.load.flows_since(time.monotonic() - 2 * AFTER_S), "acknowledgements")
         return Gap(self.load.longest_gap_s(since_s), leader == controller)
 
+    def suspend_the_leader(self) -> Gap:
+        """Restart a follower, and then suspend the leader until writes go on."""
+        self.trio.stop(self._partition().leader % 3 + 1)
+        self.trio.start_again()
+        wait(lambda: len(self._partition().isrs) == 3, "all to be in sync")
+        leader, controller = self._partition().leader, self._controller()
+        pid, since_s = self.trio.suspend(leader), time.monotonic()
+        try:
+            wait(lambda: self._takes_a_write(leader), "a new leader")
+            gap_s = time.monotonic() - since_s
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        wait(lambda: self.load.flows_since(since_s) and len(self._partition().isrs) == 3, "all to be in sync")
+        return Gap(gap_s, leader == controller)
+
+    def _takes_a_write(self, suspended: int) -> bool:
+        """Ask with a new producer, because a connected producer waits for its own request timeout."""
+        others = [one for node_id, one in enumerate(self.trio.bootstrap.split(","), 1) if node_id != suspended]
+        producer = Producer({"bootstrap.servers": ",".join(others), "linger.ms": 0, "log_level": 0})
+        errors: list[object] = []
+        producer.produce(TOPIC, str(time.time_ns()), partition=0, on_delivery=lambda error, _: errors.append(error))
+        producer.flush(0.3)
+        return errors == [None]
+
 
 @contextmanager
 def stage(engine: str, folder: Path) -> Iterator[Stage]:
@@ -206,13 +236,17 @@ def stage(engine: str, folder: Path) -> Iterator[Stage]:
         trio.close()
 
 
-def measure(engine: str, kills: int, stops: int, folder: Path) -> dict[str, object]:
+def measure(engine: str, kills: int, stops: int, suspensions: int, folder: Path) -> dict[str, object]:
     with stage(engine, folder) as made:
         gaps = {}
-        for name, lose, times in (("kill", made.trio.kill, kills), ("stop", made.trio.stop, stops)):
+        for name, lose, times in (
+            ("kill", lambda: made.lose_the_leader(made.trio.kill), kills),
+            ("stop", lambda: made.lose_the_leader(made.trio.stop), stops),
+            ("suspension", made.suspend_the_leader, suspensions),
+        ):
             gaps[name] = []
             for number in range(times):
-                gap = made.lose_the_leader(lose)
+                gap = lose()
                 gaps[name].append(gap)
                 also = ", controller as well" if gap.was_controller else ""
                 print(f"{engine} {name} {number + 1} of {times}: {gap.seconds:.3f} s{also}", file=sys.stderr)
@@ -255,6 +289,8 @@ def print_goals(gaps: dict[str, list[Gap]]) -> None:
         print(verdict("leader killed: p99 s", percentile(kills, 0.99), 3))
     if stops:
         print(verdict("leader stopped in order: p99 s", percentile(stops, 0.99), 0.25))
+    if gaps["suspension"]:
+        print(verdict("leader suspended: longest s", max(gap.seconds for gap in gaps["suspension"]), 9))
 
 
 def main() -> int:
@@ -263,6 +299,7 @@ def main() -> int:
     parser.add_argument("--stops", type=int, default=10, help="of our leaders, in order (10)")
     parser.add_argument("--peer-kills", type=int, default=5, help="of Apache Kafka's leaders (5); 0 of both: none")
     parser.add_argument("--peer-stops", type=int, default=10, help="of Apache Kafka's leaders, in order (10)")
+    parser.add_argument("--suspensions", type=int, default=0, help="of the leaders of each engine (0)")
     parser.add_argument("--directory", help="where the data lies meanwhile")
     parser.add_argument("--json", type=Path, help="write what was measured to this file")
     given = parser.parse_args()
@@ -270,8 +307,10 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="logctl-bench-", dir=given.directory) as scratch:
         if given.peer_kills or given.peer_stops:
             folder = Path(scratch) / "apache"
-            found[f"Apache Kafka {PEER_VERSION}"] = measure("apache", given.peer_kills, given.peer_stops, folder)
-        found["logctl"] = measure("logctl", given.kills, given.stops, Path(scratch) / "logctl")
+            found[f"Apache Kafka {PEER_VERSION}"] = measure(
+                "apache", given.peer_kills, given.peer_stops, given.suspensions, folder
+            )
+        found["logctl"] = measure("logctl", given.kills, given.stops, given.suspensions, Path(scratch) / "logctl")
     print(render(found))
     print_goals(found["logctl"]["gaps"])
     if given.json:

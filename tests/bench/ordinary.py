@@ -69,7 +69,7 @@ LIMITS = {
     "light, flush=os: broker cores": 0.7,
     "light: broker cores": 0.8,
     "secured: broker cores": 1,
-    "wide: p50 ms": 1.5,
+    "wide: p50 ms": 1,
     "wide: p99 ms": 1,
     "services: p50 ms": 1,
     "replicated: p50 ms": 1,
