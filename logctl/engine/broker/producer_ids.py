@@ -58,7 +58,9 @@ class ProducerIds:
 
     def _granted(self, block: Any) -> None:
         if block is None or block.error_code:
-            self._refused(WireError(block.error_code if block else errors.COORDINATOR_NOT_AVAILABLE))
+            # As Apache Kafka does. Some errors of the controller are fatal to producers, and after
+            # COORDINATOR_NOT_AVAILABLE kafka-python searches forever for the coordinator of a null transactional id.
+            self._refused(WireError(errors.COORDINATOR_LOAD_IN_PROGRESS))
             return
         self._next, self._end = block.producer_id_start, block.producer_id_start + block.producer_id_len
         waiting, self._waiting = self._waiting, []

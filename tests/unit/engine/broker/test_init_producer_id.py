@@ -8,6 +8,7 @@ import pytest
 from support.fakes.assembled import Assembled
 
 from logctl.wire import errors
+from logctl.wire.messages.allocate_producer_ids import AllocateProducerIdsResponse
 from logctl.wire.messages.init_producer_id import InitProducerIdRequest
 
 
@@ -55,3 +56,13 @@ def test_half_an_identity_is_an_invalid_request(node: Assembled, producer_id: in
 
 def test_an_empty_transactional_id_is_an_invalid_request(node: Assembled) -> None:
     assert node.ask(InitProducerIdRequest(transactional_id=""), 5).error_code == errors.INVALID_REQUEST
+
+
+@pytest.mark.parametrize("code", [None, errors.NOT_CONTROLLER, errors.STALE_BROKER_EPOCH])
+def test_without_a_block_from_the_controller_the_producer_may_retry(node: Assembled, code: int | None) -> None:
+    response = code and AllocateProducerIdsResponse(error_code=code)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(type(node.broker), "ask_controller", lambda broker, request, done: done(response))
+        answer = node.ask(InitProducerIdRequest(transactional_id=None), 5)
+    assert answer.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS
+    assert fresh(node) == 0

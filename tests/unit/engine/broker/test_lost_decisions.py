@@ -48,7 +48,10 @@ def test_nobody_waits_for_a_timeout(tmp_path: Path, body: Any, version: int) -> 
     node.broker.log_dir_failed(log, DiskFault("Flushing", log.path, 5))
     node.deliver()
     assert asked.answer is not None
-    assert codes(asked.answer) & {errors.KAFKA_STORAGE_ERROR, errors.LEADER_NOT_AVAILABLE}
+    expected = {errors.KAFKA_STORAGE_ERROR, errors.LEADER_NOT_AVAILABLE}
+    if isinstance(body, InitProducerIdRequest):
+        expected = {errors.COORDINATOR_LOAD_IN_PROGRESS}
+    assert codes(asked.answer) & expected
 
 
 def codes(answer: Any) -> set[int]:
