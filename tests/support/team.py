@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from support.fixtures.cli import run_in_process
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.journal import merged, tables
 from logctl.admin.journal.tables import table_of
 from logctl.admin.journal.team_topics import team_topics
 
@@ -41,3 +42,9 @@ def team_table(bootstrap, place):
 def share(operator):
     """Make the operator's cluster keep the journal."""
     operator("audit", "share", "-y")
+
+
+def wait_for_slow_brokers(monkeypatch):
+    """Make commands in this process wait for the journal and its leases, which they otherwise skip after seconds."""
+    for module in (merged, tables):
+        monkeypatch.setattr(module, "PATIENCE_S", 60.0)

@@ -10,7 +10,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 from support.clusters.engine_matrix import BESIDE_OTHER_TESTS, only
 from support.fixtures.cli import command, environment
-from support.team import Operator, share, team_table
+from support.team import Operator, share, team_table, wait_for_slow_brokers
 from support.waiting import settles, wait_until
 
 from logctl.admin.journal.lease import lease_owners
@@ -89,6 +89,7 @@ class Site:
 
 @pytest.fixture
 def site(cluster, tmp_path, monkeypatch):
+    wait_for_slow_brokers(monkeypatch)
     monkeypatch.setattr("logctl.admin.moves.facts._SAMPLE_S", 0.001)
     site = Site(cluster, tmp_path)
     share(site.operator)
@@ -138,6 +139,9 @@ def test_a_killed_trigger_is_restored_or_closed(site, fresh, is_closed, monkeypa
     site.operator("topic", "create", topic, *(f"--config={name}={value}" for name, value in own.items()))
     with site.job("compact", "trigger", topic, "--close-segments", "-y"):
         settles(lambda: site.settings("topic", topic)["segment.ms"], "10000")
+    with monkeypatch.context() as unread:
+        unread.setattr("logctl.admin.journal.merged.lease_owners", lambda _, groups, deadline: dict.fromkeys(groups))
+        assert site.remedies() == []
     plan_id = site.expire_lease()
     assert "logctl compact restore" in site.remedies()
     assert site.operator.json("state", "export", "--topic", topic)["topics"][0]["configs"] == own

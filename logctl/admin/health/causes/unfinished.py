@@ -48,15 +48,21 @@ class UnfinishedWorkReader:
         from logctl.admin.compaction.cleaner_settings import (
             TEMPORARY_TEXT,
             UNKNOWN_TRIGGER,
-            open_triggers,
             triggered_topics,
+            triggers_in,
         )
+        from logctl.admin.journal.cluster_plans import plans_in
+        from logctl.admin.journal.journals import journal_to_read
 
         self._triggered = triggered_topics(session.cluster, self._triggered, session.deadline)
-        triggers = open_triggers(session.cluster) if self._triggered else {}
+        if not self._triggered:
+            return
+        journal = journal_to_read(session.cluster)
+        triggers = triggers_in(plans_in(journal, session.cluster.cluster_id))
         for topic in self._triggered:
             trigger = triggers.get(topic, UNKNOWN_TRIGGER)
-            if trigger.pid is None and trigger.plan_id not in named:
+            may_be_running = trigger.pid is not None or trigger.plan_id in journal.unread_leases
+            if not may_be_running and trigger.plan_id not in named:
                 yield cause(
                     "change-abandoned",
                     "warning" if trigger.plan_id else "info",
