@@ -34,6 +34,8 @@ _BLOCK = re.compile(r"(?ms)^(?:<!-- test: ([^\n]*) -->\n)?```(\w*)\n(.*?)^```\n(
 _PORT = re.compile(r"(?<![\w.])([123]?909|808|940)([1-8])(?!\w)")
 """Nodes use 9092, 19092, 29092, 39092 and the next ports; services 8081 to 8088 and 9401 to 9408."""
 _UP_WITHOUT_PORT = re.compile(r"\blogctl up\b(?![^\n]*--port)")
+_SERVICES = re.compile(r"(?<=--with )[\w,:]+")
+_WITH_PORT = {"registry": "registry:8081", "connect": "connect:8083", "flink": "flink:8085", "metrics": "metrics:9408"}
 
 
 class Block(NamedTuple):
@@ -82,6 +84,7 @@ class Shell:
     def run(self, script: str, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess[str]:
         """Run commands of a page; by default, both outputs are in `stdout`."""
         self._data_options |= set(re.findall(r"logctl up\b[^\n]*?( --data \S+)", script))
+        script = _SERVICES.sub(lambda given: ",".join(_WITH_PORT.get(s, s) for s in given[0].split(",")), script)
         script = self.with_free_ports(_UP_WITHOUT_PORT.sub("logctl up --port 9092", script))
         remember = f"""trap '{{ export -p; printf "cd %q\\n" "$PWD"; }} > "{self._state}"' EXIT"""
         done = subprocess.run(

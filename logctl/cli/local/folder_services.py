@@ -38,6 +38,8 @@ DEFAULT_PORTS: Final = {"registry": 8081, "connect": 8083, "flink": 8085, "sql":
 """The services that --with can name, in the order of their start. The SQL service does not listen."""
 _BELOW_METRICS_PORT: Final = {"registry": 1, "connect": 2, "flink": 3, "sql": 4}
 """The nodes of a folder take the metrics port and the ports above it, so services take the ports below it."""
+_PICKED_PORTS_FILE: Final = "service-ports.txt"
+"""Of a data folder: the ports that `--port 0` has picked for services, written as for --with."""
 _STOP_S: Final = 60.0
 _POLL_S: Final = 0.2
 
@@ -49,7 +51,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
     """Start the nodes, and then the services. `given`: the value of --with. `logins`: --service-logins."""
     from logctl.admin.nodes.local_start import bring_folder_up
 
-    wanted = parse_services(_remembered(folder) if given is None else given)
+    wanted = parse_services(_remembered(folder / SERVICES_FILE) if given is None else given)
     if logins := logins or has_logins(folder) or service_logins.nodes_need_logins(folder, flags):
         service_logins.check_logins(folder, wanted, secure=secure)
         flags = service_logins.with_logins(folder, flags)
@@ -70,7 +72,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         detached = flags._replace(detach=True, timeout_s=timeout_s)
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
-        _remember(folder, wanted)
+        _remember(folder / SERVICES_FILE, wanted)
         ports = _stop_services_without_logins(folder, wanted) if logins else {}
         _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
         if logins:
@@ -119,17 +121,32 @@ def _text(wanted: Wanted) -> str:
     return ",".join(kind if port is None else f"{kind}:{port}" for kind, port in wanted.items())
 
 
-def _remember(folder: Path, wanted: Wanted) -> None:
+def _remember(path: Path, wanted: Wanted) -> None:
     """Write the list of services only if it has changed, because the volume may be full."""
-    if _remembered(folder) != _text(wanted):
-        atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o600)
+    if _remembered(path) != _text(wanted):
+        atomic_write(path, f"{_text(wanted)}\n", 0o600)
 
 
-def _remembered(folder: Path) -> str:
+def _remembered(path: Path) -> str:
     try:
-        return (folder / SERVICES_FILE).read_text(encoding="utf-8", errors="replace").strip() or "none"
+        return path.read_text(encoding="utf-8", errors="replace").strip() or "none"
     except OSError:
         return "none"
+
+
+def _picked_ports(folder: Path) -> Wanted:
+    try:
+        return parse_services(_remembered(folder / _PICKED_PORTS_FILE))
+    except UsageError:
+        return {}
+
+
+def _remember_port(folder: Path, service: LocalService) -> None:
+    from urllib.parse import urlsplit
+
+    if port := urlsplit(service.url).port:
+        with suppress(OSError):
+            _remember(folder / _PICKED_PORTS_FILE, _picked_ports(folder) | {service.kind: port})
 
 
 def _prepare(wanted: Wanted, *, logins: bool) -> None:
@@ -177,6 +194,7 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
 
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
     starts: dict[str, Callable[[float], LocalService]] = {}
+    picked = _picked_ports(folder)
 
     def finish(kind: str) -> None:
         try:
@@ -185,6 +203,8 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
             _correct_port_hint(folder, wanted, kind, error)
             _record_failed_start(folder, kind, error)
             raise
+        if wanted[kind] is None and (free_ports or kind in picked):
+            _remember_port(folder, service)
         _announce_access(folder, service, is_new=True)
 
     with ExitStack() as stack:
@@ -198,7 +218,8 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
                 _announce_access(folder, running[kind], is_new=False)
                 continue
             if port is None:
-                port = 0 if free_ports or not _is_free(DEFAULT_PORTS[kind]) else DEFAULT_PORTS[kind]
+                usual = picked.get(kind) or DEFAULT_PORTS[kind]
+                port = 0 if free_ports or not _is_free(usual) else usual
             _forget_ended(folder, [kind])
             options = ["--state-dir", str(folder.resolve() / "sql")] if kind == "sql" else ["--port", str(port)]
             if has_logins(folder):

@@ -1,12 +1,14 @@
-"""`logctl up --with` starts services side by side, except those that need the registry at once."""
+"""`logctl up --with` chooses ports, and starts services side by side unless they need the registry at once."""
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from support.ports import free_port
 
 from logctl.cli.local import folder_services
 from logctl.cli.service import background
@@ -41,3 +43,27 @@ def test_order_of_starts_and_waits(
         (tmp_path / "sql").mkdir()
     folder_services._start_services(tmp_path, folder_services.parse_services(services), 60.0, free_ports=True)
     assert " ".join(events) == expected
+
+
+def test_a_picked_port_is_kept_while_it_is_free(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    ports: list[int] = []
+
+    @contextmanager
+    def starting(words: Sequence[str], data: Path) -> Iterator[Callable[[float], LocalService]]:
+        ports.append(int(words[words.index("--port") + 1]) or free_port())
+        yield lambda timeout_s: LocalService("metrics", "metrics", url=f"http://127.0.0.1:{ports[-1]}")
+
+    def start(free_ports: bool = False) -> int:
+        folder_services._start_services(tmp_path, {"metrics": None}, 60.0, free_ports)
+        return ports[-1]
+
+    monkeypatch.setattr(background, "starting_service", starting)
+    monkeypatch.setitem(folder_services.DEFAULT_PORTS, "metrics", default := free_port())
+    with socket.create_server(("127.0.0.1", default)):
+        assert start() != default
+    assert start() == default
+    picked = start(free_ports=True)
+    assert start() == picked != default
+    with socket.create_server(("127.0.0.1", picked)):
+        other = start()
+    assert start() == other not in (picked, default)
