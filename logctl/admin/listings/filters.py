@@ -1,6 +1,6 @@
 """The filter of rows, for --filter and for the dashboard's tables.
 
-    pay            rows with the text in a column of names; upper and lower case are the same
+    pay            rows with the text in a column of text; upper and lower case are the same
     pay !test      both terms hold; '!' negates a term
     pay*           a shell pattern of a whole name
     re:^pay.*v2$   a regular expression
@@ -109,14 +109,18 @@ def _negated(test: _Test) -> _Test:
 
 
 def _named(text: str, columns: Sequence[Column]) -> _Test:
-    """Search the fields and not the cells, because a hundred thousand rows are filtered with each typed key."""
+    """Search the columns of text. A field is read directly, because each typed key may filter 100,000 rows."""
     wanted = text.lower()
     matches = text_matcher(wanted) if is_pattern(wanted) else None
-    fields = [column.field for column in columns if column.field]
+    readers = [
+        operator.methodcaller("get", column.field) if column.field else column.cell
+        for column in columns
+        if column.field or not column.unit
+    ]
 
     def test(row: _Row) -> bool:
-        for field in fields:
-            found = row.get(field)
+        for read in readers:
+            found = read(row)
             if found.__class__ is str and (wanted in found.lower() or (matches and matches(found.lower()))):
                 return True
         return False

@@ -14,7 +14,7 @@ import pytest
 from support.shared.listings import LISTINGS, Maker
 
 from logctl.admin.lag.listing import LAG, SUMMARY
-from logctl.admin.listings.columns import count, duration, moment, plain, size
+from logctl.admin.listings.columns import Column, count, duration, moment, plain, size
 from logctl.admin.listings.filters import RowFilter
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.order import in_order
@@ -222,3 +222,10 @@ def test_a_readers_lag_without_a_partition_is_a_lower_bound(end, text):
     assert column.text(row) == text
     assert text in relative_bars("LAG", [row], "lag", str)[0].text(row).split()
     assert RowFilter("lag=0", [column.for_filter()]).select([row]) == (([row], 0) if text == "0" else ([], 1))
+
+
+@pytest.mark.parametrize(("text", "kept"), [("billing", [0]), ("*BILLING", [0]), ("!billing", [1, 2])])
+def test_plain_text_is_found_in_a_computed_column(text, kept):
+    rows = [{"client": "billing"}, {"client": "shipping"}, {"client": None}]
+    column = Column("WHAT", lambda row: row["client"] and f"change the quota of {row['client']}")
+    assert RowFilter(text, [column]).select(rows) == ([rows[index] for index in kept], 0)
