@@ -16,6 +16,7 @@ from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector
 
 PICTURES = Path(__file__).parents[1] / "docs/pictures"
+_WIDTH, _HEIGHT = 132, 36
 _STALL_TIMEOUT_S = 120
 _FONT = re.compile(r"@font-face \{.*?\}\s*", re.DOTALL)
 """Fonts of another site; the reader's own will do."""
@@ -42,14 +43,20 @@ def _save(dash: Dashboard, name: str, complete: str) -> None:
 
 
 def _save_past_incident(dash: Dashboard) -> None:
-    """Follow the manual's first exercise, and return to the overview."""
+    """Follow the README's incident, and return to the overview."""
     dash.press("3")
     dash.wait_for("billing")
     dash.press("/", *"billing", "enter")
     dash.wait_for("lag began to grow")
     dash.press("shift+left", "shift+left")
     _save(dash, "group", "lag began to grow")
-    dash.press("escape", "escape", "1")
+    dash.press("escape", "escape", ":", *"audit", "enter")
+    dash.resize(_WIDTH, 20)
+    dash.wait_for("logctl audit undo")
+    dash.press("j")
+    _save(dash, "undo", "logctl quota set")
+    dash.resize(_WIDTH, _HEIGHT)
+    dash.press("1")
 
 
 def main() -> None:
@@ -60,7 +67,7 @@ def main() -> None:
         cluster = ShownCluster(target, resolve_connection(target), name="demo")
         app = DashboardApp(cluster, lambda deliver: Collector(cluster.connect, deliver))
         app.title, app.theme = "logctl dash --demo", "textual-dark"
-        with running(app, (132, 36)) as dash:
+        with running(app, (_WIDTH, _HEIGHT)) as dash:
             _save_past_incident(dash)
             demo.stage("group")
             wait_until(lambda: "is stalled" in dash.text(), "the stall", _STALL_TIMEOUT_S)
