@@ -91,6 +91,7 @@ nav:
           - reference/health.md
           - reference/notifications.md
           - reference/lag.md
+          - reference/history.md
           - reference/record-copy.md
           - reference/reassignment.md
           - reference/compaction.md
