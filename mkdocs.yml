@@ -80,6 +80,7 @@ nav:
       - reference/limits.md
       - reference/systems.md
       - reference/earlier-releases.md
+      - reference/first-releases.md
       - reference/rights.md
       - reference/performance.md
       - reference/comparison.md

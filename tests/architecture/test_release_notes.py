@@ -9,7 +9,7 @@ from support.manual import DOCS, ROOT
 from logctl import __version__
 
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
-MAY_NAME_RELEASES = {"earlier-releases.md", "releasing.md", "performance.md"}
+MAY_NAME_RELEASES = {"earlier-releases.md", "first-releases.md", "releasing.md", "performance.md"}
 """Besides the pages about releases, measurements say which release was measured."""
 
 
