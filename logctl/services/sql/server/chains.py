@@ -8,6 +8,10 @@ several partitions and writers. So a reader sets a barrier at some moment, and t
 2. the reader has read up to the end offsets that the topics had after that.
 
 Nothing here is stored. A progress describes committed results, so it stays true when its query fails or moves.
+
+After a barrier, the reader's watermark may rise to the lowest watermark of the writers; an idle writer allows the
+settled time. A writer with an outer join or EMIT FINAL subtracts the time for which it holds results, and is not idle
+once it has read a record.
 """
 
 from __future__ import annotations

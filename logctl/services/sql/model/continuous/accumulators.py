@@ -4,7 +4,11 @@ Any number of states merge into one, in any order, so neither the size of the st
 a result. For that, a value whose position matters is stored with its row's `_order`.
 
 Merges use list functions only. A subquery over a list, or a slice of a list inside a lambda, can copy the whole list
-for each of its elements."""
+for each of its elements.
+
+COLLECT_LIST, COLLECT_SET, HISTOGRAM, and ATTR over a table drop no value, so a step reads all values of a changed
+group.
+"""
 
 from __future__ import annotations
 

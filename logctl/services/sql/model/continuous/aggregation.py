@@ -1,4 +1,9 @@
-"""GROUP BY, windows and HAVING: the last stage of a query with aggregates."""
+"""GROUP BY, windows and HAVING: the last stage of a query with aggregates.
+
+A record is left out of each window whose end plus grace is at or before the record's arrival time, and counts as late
+once. The watermark closes windows. With time for each partition, a window's state has its partition, and a silent
+partition keeps its last windows.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The stream time of each input partition and the query's watermark, stored with the state."""
+"""The stream time of each input partition and the query's watermark, stored with the state.
+
+A partition's stream time is its highest ROWTIME so far. The watermark is the lowest stream time of the partitions that
+are not idle, or the highest if all are idle. It never falls, and the table of a stream-table join does not move it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Runs the joins of a query in their order. The rows of each join are the left operand of the next."""
+"""Runs the joins of a query in their order. The rows of each join are the left operand of the next.
+
+All joins share one watermark, and a joined row arrives with the later of its parts. A join on a column that stands for
+the earlier join's key uses that key, also if an outer join lacks the column's side.
+"""
 
 from __future__ import annotations
 

@@ -12,6 +12,7 @@ from logctl.services.sql.model.continuous.step_tables import StepTables
 
 # A look-up in the index costs as much as scanning about this many rows.
 ROWS_PER_LOOKUP: Final = 400
+"""A table with fewer rows than this for each key of a step is scanned instead of searched by its index."""
 SMALL_STATE_ROWS: Final = 2048
 
 

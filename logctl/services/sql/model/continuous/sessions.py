@@ -1,4 +1,7 @@
-"""Session windows: the records of a group merge while they are at most the gap apart. See `session_merges`."""
+"""Session windows: the records of a group merge while they are at most the gap apart. See `session_merges`.
+
+A replaced session gets a tombstone, even with unchanged bounds, unless the session is one instant.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The temporary tables that carry rows between the stages of a step, and expressions that fail for single rows."""
+"""The temporary tables that carry rows between the stages of a step, and expressions that fail for single rows.
+
+A call, a cast or an item of a constructor that fails for a row is null. Only such rows are computed a second time, with
+`try` around each of these parts. Arithmetic that fails makes the enclosing part null; in a lambda function, so does an
+operator with a null operand.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +21,7 @@ from logctl.services.sql.model.expression_text import ROW_SEED, without_isolatio
 # An expression that only names a column cannot fail.
 _COLUMN: Final = re.compile(r'([lr]\d*\.)?("[^"]+"|\w+)')
 MAX_STEP_ROWS: Final = 250_000
+"""A step that would exceed this number of rows is rolled back, and repeated with fewer records."""
 
 
 class StepTooLarge(Exception):

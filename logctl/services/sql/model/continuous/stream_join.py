@@ -1,4 +1,11 @@
-"""Joins two streams within a span of time."""
+"""Joins two streams within a span of time.
+
+A record is late, and may miss partners, if its last possible partner's time plus grace is before its arrival time.
+
+A row is *due* when that time has passed. It is due on arrival if its key is null, or on an outer side without GRACE
+PERIOD. An outer join writes a due row without a partner with nulls, once the watermark has passed that time. A later
+partner still gives the pair, so an outer join has every row of the inner join.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,15 @@
-"""Joins each record of a stream with the version of a table's row that was valid at the record's time."""
+"""Joins each record of a stream with the version of a table's row that was valid at the record's time.
+
+Write times do not count for records from before the query's creation: a table's history is often loaded before a
+stream's, and ksqlDB orders that backlog by ROWTIME. A joined pair has the higher write time of its two records.
+
+The removal of replaced versions is a change of state, and survives a restart. After an outer join of streams, the
+removal also waits until the watermark has passed the streams' records.
+
+In an as-of join, a record that is further behind its arrival time than the kept history is late, and gets the version
+from the start of that history. A record that is older than its key's current version reads all kept versions of the
+key.
+"""
 
 from __future__ import annotations
 
