@@ -13,10 +13,12 @@ from logctl.common.errors import LogctlError
 
 _PARTITIONS: Final = 10
 _OFFSETS: Final = 1000
+"""A sample reads so many offsets of each span, in at most `_PARTITIONS` partitions."""
 _WINDOWS: Final = 8
 _TIMEOUT_S: Final = 5.0
 _SEARCH_TIMEOUT_S: Final = 10.0
 _REMEMBERED_KEYS: Final = 1_000_000
+"""With `_SEARCH_TIMEOUT_S`, this bounds the search for repeated keys after a trigger on Apache Kafka."""
 
 
 class KeySample(NamedTuple):

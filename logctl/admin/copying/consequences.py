@@ -27,9 +27,12 @@ from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import Record
 
 _READ_S: Final = 1.5
+"""A preview reads the source, and each compacted target, for about this time."""
 _SAMPLED_RECORDS: Final = 10_000
+"""A preview checks about so many of the first selected records."""
 _SAMPLED_BYTES: Final = 128 << 10
 _COMPARED_IDS: Final = 20
+"""So many schema ids are compared between the two registries."""
 _DEFAULT_RETENTION_MS: Final = 7 * 86_400_000
 _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
 

@@ -19,6 +19,7 @@ from logctl.admin.team.field_values import changed_values, is_same
 from logctl.common.errors import AccessDenied, UsageError
 
 _RECENT_BYTES: Final = 512 << 10
+"""Only this much of the local journal's end is searched for an earlier, reverted change."""
 _NewValues = dict[Resource, dict[str, str | None]]
 
 

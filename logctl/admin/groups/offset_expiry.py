@@ -36,6 +36,7 @@ RETENTION_SETTING: Final = "offsets.retention.minutes"
 CHECK_DELAY_MS: Final = 600_000
 """How long expired offsets may remain, by the default of offsets.retention.check.interval.ms."""
 _TOTAL_BYTES: Final = 8 << 20
+"""A search reads about this much of `__consumer_offsets` at most, over all partitions."""
 _NEWEST_RECORDS: Final = 200
 _PROBES_PER_PARTITION: Final = 4
 _SEARCHES_AT_ONCE: Final = 64

@@ -15,6 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
 _BRIEF_S: Final = 1.0
+"""The least wait for the owners. On a slow line the wait grows with the command's time so far, up to `PATIENCE_S`."""
 _NAME_LENGTH: Final = 100
 
 

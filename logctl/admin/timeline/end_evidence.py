@@ -25,6 +25,7 @@ _SEARCH_SHARE: Final = 0.7
 _FEWEST_TIMES: Final = 3
 _PROBE_WAVES: Final = (3, 12, 48, 64, 64)
 _PROBE_BYTES: Final = 3 << 20
+"""The check for backfills fetches about this much, in waves with at most `_PROBE_WAVES` batches."""
 _PROBE_RECORDS: Final = 64
 _PROBE: Final = FetchOptions(max_bytes=8192, partition_bytes=8192)
 _WATCH_S: Final = 3.0

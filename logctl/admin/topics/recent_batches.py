@@ -16,6 +16,7 @@ from logctl.wire.records import iter_batches
 
 _PARTITIONS: Final = 50
 _OFFSETS: Final = 1000
+"""The sample of batch sizes covers so many last offsets, in at most `_PARTITIONS` partitions."""
 _FETCH: Final = FetchOptions(max_bytes=16 << 20, partition_bytes=2 << 20)
 
 

@@ -40,6 +40,7 @@ _COST_PAUSE_MAX_S: Final = 30.0
 _WINDOW_PAUSE_S: Final = 0.2
 """The least time between two reads about the window, while the operator scrolls."""
 _ALL_ROWS_BYTES_PER_S: Final = 50_000
+"""Pauses of up to `_COST_PAUSE_MAX_S` keep the reads of all rows, for a sort or a filter, at this rate."""
 _ALL_ROWS_TIMEOUT_FACTOR: Final = 4
 _SESSION_PATIENCE_S: Final = 2.0
 _END_TIMEOUT_S: Final = 1.0

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 LAG_PASTS: Final = "past of the shown groups"
 _CHECK_S: Final = 5.0
 _KEPT_S: Final = (30.0, 600.0)
+"""The shortest and the longest time until a past is read again. A costly or idle past is kept longer."""
 _KEPT_PER_CPU_S: Final = 2000
 """Of the source's own thread, which leaves out the reads that run together in other threads."""
 _KEPT_SPAN_SHARE: Final = 0.02

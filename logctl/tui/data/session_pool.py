@@ -15,6 +15,7 @@ Connect = Callable[[], AbstractContextManager["Session"]]
 
 _PERMANENT_SESSIONS: Final = 2
 _SPARE_IDLE_S: Final = 20.0
+"""A session beyond the permanent sessions is closed after this time without use."""
 
 
 class _PooledSession:

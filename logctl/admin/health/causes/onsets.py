@@ -22,6 +22,7 @@ _LONG_CATCH_UP_S: Final = 60.0
 _BURST_FACTOR: Final = 3
 _STEPS_BEFORE: Final = 8
 _GROUPS_MAX: Final = 20
+"""Histories are read for so many slow groups with the largest lag, `_GROUPS_PER_ROUND` in each round."""
 _GROUPS_PER_ROUND: Final = 3
 _LOG_BYTES: Final = 2 << 20
 _TIMEOUT_S: Final = 3.0

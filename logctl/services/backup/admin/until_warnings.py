@@ -18,6 +18,7 @@ from logctl.services.backup.model.selection import SelectedTopic, TopicSource
 from logctl.services.backup.model.store import BackupStore
 
 _DECODED_BATCHES: Final = 8
+"""The preview decodes all records of so many batches on each side of a partition's cut."""
 _USUAL_DELAY_MS: Final = 5 * 60_000
 """Retries, open transactions and clock skew explain a record that arrives this long after its timestamp."""
 

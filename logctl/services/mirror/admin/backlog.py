@@ -20,6 +20,7 @@ from logctl.wire.errors import WireError
 from logctl.wire.records import iter_records, read_header
 
 MAX_COUNTED_BYTES: Final = 16 << 20
+"""Beyond these bytes or `_MAX_COUNT_S`, the count of uncopied records is only an upper limit."""
 _MAX_COUNT_S: Final = 3.0
 _FETCH: Final = FetchOptions(max_bytes=4 << 20, partition_bytes=1100 << 10, committed=True)
 

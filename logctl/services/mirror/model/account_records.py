@@ -36,6 +36,7 @@ _ITEM: Final = StoredFields(
 _COMPARED: Final = (AccountReason.DIFFERS, AccountReason.NARROWED, AccountReason.AT_FAILOVER)
 _SETTINGS: Final = AccountKind.SETTING, AccountClass.LEFT_BEHIND
 _MAX_ITEM_BYTES: Final = 256 << 10
+"""The stored account has all counts, but names its items only up to this size."""
 _MAX_OTHER_ITEMS: Final = 500
 _MAX_PATTERN_WARNINGS: Final = 100
 
