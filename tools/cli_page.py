@@ -93,7 +93,7 @@ format. The dashboard's `/` takes the same terms. A row must match every term.
 
 | Term | Keeps the rows |
 | --- | --- |
-| `pay`, `pay*`, `re:^pay.*v2$` | with this text, shell pattern or regular expression in a name or another text, in any case |
+| `pay`, `pay*`, `re:^pay.*v2$` | with this text, shell pattern or regular expression in a text column, in any case |
 | `state=empty` | whose cell contains the text; `lag=-` finds unknown values |
 | `records=0`, `lag>=5k` | by number, with `=`, `!=`, `<`, `<=`, `>` or `>=`; in a count, `k` is 1,000 |
 | `size>10MB`, `time-lag>5m`, `dirty>50%` | by size, duration or percentage; a duration needs its unit |
