@@ -99,10 +99,11 @@ def slow_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
         )
         hint = "check the volume's limits of IOPS and throughput, its other load, and the kernel log"
         if slow_brokers == {broker} and len(view.brokers) > 1:
+            can_drain = all(topic.most_replicas < len(view.brokers) for topic in view.topics.values())
             hint += (
-                f". Writes also wait for a follower, so moving leaders does not help: drain broker {broker}, or stop "
-                "it if the other brokers have enough replicas in sync"
-            )
+                f". Writes also wait for a follower, so moving leaders does not help: stop broker {broker} until its "
+                "disk is repaired, if the other brokers have enough replicas in sync"
+            ) + (", or drain the broker" if can_drain else "")
         yield finding_of(FindingSeverity.WARNING, f"broker {broker}", sentence, hint)
 
 

@@ -224,7 +224,7 @@ def read_storage_faults(
     found = []
     for broker, response in sorted(gathered.answers.items()):
         if response.error_code:
-            raise refusal(f"cannot ask broker {broker} for damaged logs", response.error_code)
+            raise refusal(f"cannot ask broker {broker} about its disks and logs", response.error_code)
         for one in response.partitions:
             known = _partition(topics, one.topic, one.partition_index)
             place = broker, one.topic, one.partition_index, one.offset, one.end_offset

@@ -68,6 +68,19 @@ def emptied_nodes(folder: Path) -> list[LocalNode]:
     ]
 
 
+def lost_majority_hint(emptied: Mapping[int, LocalNode]) -> str:
+    """Return the refusal that a start of these emptied nodes would get for a lost majority, or an empty text."""
+    for folder in {Path(node.log_dir).parent for node in emptied.values()}:
+        from logctl.local.bundled.several_nodes import refuse_lost_majority
+
+        try:
+            if layout := load_layout(folder):
+                refuse_lost_majority(folder, layout)
+        except LogctlError as error:
+            return error.with_hint()
+    return ""
+
+
 def _cluster_id(session: Session, is_optional: bool) -> str | None:
     """None if no broker answers, and neither an earlier response nor the context has the id."""
     try:

@@ -112,7 +112,7 @@ def _plan(
     refuse_taken_metrics_ports(layout, list(ports), chosen)
     emptied = _emptied_voters(folder, members)
     if emptied:
-        _refuse_lost_majority(folder, layout)
+        refuse_lost_majority(folder, layout)
     make_folder(folder)
     save_layout(folder, layout)
 
@@ -143,7 +143,7 @@ def _emptied_voters(folder: Path, members: Sequence[LayoutMember]) -> list[int]:
     return [node_id for node_id in formatted if identity_of(local_nodes.log_dir_of(folder, node_id)) is None]
 
 
-def _refuse_lost_majority(folder: Path, layout: ClusterLayout) -> None:
+def refuse_lost_majority(folder: Path, layout: ClusterLayout) -> None:
     """Raise OperationFailed if the voters that have kept their log directories cannot elect a leader."""
     emptied = _emptied_voters(folder, layout.members)
     voters, newest = VoterSet(), (0, 0)

@@ -265,7 +265,7 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         action = not_joined if node.is_running else "start the node"
         return f"{action}; the node's log file is {node.diary}" if node.diary else action
     if node_id in evidence.emptied:
-        return (
+        return evidence.lost_majority or (
             f"the node's log directory {evidence.emptied[node_id].log_dir} is missing or empty: mount its volume; "
             "if the data is lost for good, start the node with an empty log directory, and it copies its replicas again"
         )
@@ -285,7 +285,7 @@ def _startable(evidence: Evidence, node_id: int) -> bool:
 def _start_remedies(evidence: Evidence, broker: int, down: set[int]) -> list[Remedy]:
     if evidence.view.storage_faults.stall_of(broker):
         return []
-    if broker in evidence.emptied:
+    if broker in evidence.emptied and not evidence.lost_majority:
         return [start_remedy(f"start broker {broker} with an empty log directory", [broker])]
     if not _startable(evidence, broker):
         if broker not in evidence.machines:

@@ -127,6 +127,7 @@ class Evidence(NamedTuple):
     """`complete`: all health checks ran, so causes without a check are wanted too. `growth`: by broker and log
     directory. `local`: the cluster's nodes on this machine, and `faults`: why they are down; `machines`: the node ids
     in the context's inventory. `emptied`: the nodes on this machine that have lost their log directory.
+    `lost_majority`: what to do if those nodes are too many to start again.
     `has_groups`: the lag of the groups could be read. `unassigned_groups`: share and streams groups whose members get
     no work. `dead_letter_topics`: by share group."""
 
@@ -145,6 +146,7 @@ class Evidence(NamedTuple):
     faults: Mapping[int, NodeFault] = MappingProxyType({})
     producer_quota: ProducerQuota | None = None
     emptied: Mapping[int, LocalNode] = MappingProxyType({})
+    lost_majority: str = ""
     mutes: Mapping[str, Mute] = MappingProxyType({})
     unread: Mapping[str, LogctlError] = MappingProxyType({})
     """Why data is missing, by a plural noun such as 'consumer groups'."""

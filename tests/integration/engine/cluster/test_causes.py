@@ -78,6 +78,19 @@ def test_a_node_that_has_lost_its_log_directory_is_started_with_an_empty_one(tmp
         folder.wait_in_sync()
 
 
+def test_a_majority_without_log_directories_gets_the_recovery_and_no_start(tmp_path):
+    with data_folder(tmp_path / "data") as folder:
+        folder.up("--nodes", 3)
+        folder.admin("topic", "create", "orders", "--replication-factor", 3)
+        folder.wait_in_sync()
+        for node_id in (2, 3):
+            folder.kill(node_id)
+            shutil.rmtree(local_nodes.log_dir_of(folder.path, node_id))
+        cause = cause_titled(folder, "Broker 3 ")
+        assert f"`logctl cluster quorum-recover --data {folder.path}`" in cause["hint"]
+        assert not cause["remedies"]
+
+
 def test_a_dead_node_is_restarted_without_data_or_blocking(folder):
     folder.kill(3)
     folder.admin("node", "restart", 3, "-y")

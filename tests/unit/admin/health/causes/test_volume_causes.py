@@ -219,6 +219,7 @@ def test_a_slow_disk_is_named_and_gets_no_leaders():
     [cause] = causes(view)
     assert (cause["subject"], cause["severity"], commands(cause)) == ("broker 2", "warning", ["logdir list"])
     assert "/data/b takes 1.5 s" in cause["detail"]
+    assert ("stop broker 2" in cause["hint"], "drain" in cause["hint"]) == (True, False)
     assert not any("partition elect" in finding.hint for finding in judge(view))
 
 
