@@ -161,8 +161,10 @@ class Load:
         with self._consumer("copier") as consumer:
             consumer.assign(from_committed)
             while not self._stopping.is_set():
-                if not (records := poll(consumer)):
+                if not (records := consumer.consume(5000, 1.0)):
                     continue
+                if error := next(filter(None, map(Message.error, records)), None):
+                    raise KafkaException(error)  # librdkafka does not fetch the offsets again after NOT_COORDINATOR
                 producer.begin_transaction()
                 for record in records:
                     producer.produce("copies", record.value(), partition=record.partition())
@@ -172,8 +174,8 @@ class Load:
                 if next(aborts):
                     producer.flush(TIMEOUT_S)
                     producer.abort_transaction(TIMEOUT_S)
-                    consumer.unassign()
-                    consumer.assign(from_committed)
+                    for partition, offset in {each.partition(): each.offset() for each in reversed(records)}.items():
+                        consumer.seek(TopicPartition("orders", partition, offset))
                     self.counts["aborts"] += 1
                 else:
                     producer.commit_transaction(TIMEOUT_S)
