@@ -13,7 +13,8 @@ from support.fakes.planted_in_storage import (
 from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, reassign, start_with_topic
 from support.generators.logs import marker
 
-from logctl.wire.records import NewRecord, build_batch
+from logctl.engine.simulation.cluster_invariants import batches_of
+from logctl.wire.records import NewRecord, build_batch, iter_records
 
 SETTINGS = {"min.insync.replicas": "1", "replica.fetch.max.bytes": "1"}
 COMPACTED = {"cleanup_policy": "compact", "delete_retention_ms": "0", "min_cleanable_dirty_ratio": "1.0"}
@@ -157,6 +158,41 @@ def test_an_added_replica_continues_its_copy_after_a_restart() -> None:
         cluster.machines[3].end("kill")
         yield lambda: 3 in cluster.partition.isr
         assert not any("log was emptied" in line for line in cluster.trace.lines)
+
+    cluster.run_script(script())
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_a_restarted_leader_does_not_compact_by_a_marker_that_is_not_replicated(commits: bool) -> None:
+    cluster = CompactedCluster()
+
+    def trigger() -> None:
+        node = cluster.machines[1].node
+        node.broker.cleaner.trigger(cluster.replica(1), node.broker.clock())
+        node.server.on_peer_response()
+
+    def values() -> list[bytes]:
+        batches = (data for _, data in batches_of(cluster.replica(1).log, 0, 2))
+        return [bytes(record.value) for data in batches for record in iter_records(data)]
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1, 2], min_insync_replicas="2", **COMPACTED)
+        yield from cluster.put(b"key", b"old")
+        yield from cluster.put(b"key", b"new", producer_id=7, producer_epoch=0, transactional=True)
+        trigger()
+        mend = cluster.stop_fetches(2, 1)
+        next(cluster.append(marker(7, commit=commits, timestamp=cluster.now_ms())))
+        yield from cluster.stop(2)
+        stopped = cluster.replica(1)
+        cluster.machines[1].end("stop")
+        yield lambda: cluster.replica(1) is not stopped and cluster.leads(1)
+        assert (cluster.replica(1).high_watermark, cluster.replica(1).log.end_offset) == (2, 3)
+        trigger()
+        yield 1.0
+        assert values() == [b"old", b"new"]
+        mend()
+        cluster.allow_start(2)
+        yield lambda: values() == [b"new" if commits else b"old"]
 
     cluster.run_script(script())
 

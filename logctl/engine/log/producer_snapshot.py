@@ -108,11 +108,14 @@ class Snapshots:
                 self._notes.append(f"The producer snapshot {self.path(offset)} is missing")
                 continue
             try:
-                return offset, decode(self._disk.read_file(self.path(offset)))
+                producers = decode(self._disk.read_file(self.path(offset)))
             except ValueError as problem:
                 self.offsets.remove(offset)
                 reason = f"The producer snapshot cannot be read ({problem})"
                 discard_derived(self._disk, self.path(offset), reason, self._notes)
+            else:
+                producers.snapshot_offset = offset
+                return offset, producers
         return None
 
     def write(self, offset: int, data: bytes, *, durable: bool) -> None:

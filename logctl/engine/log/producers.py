@@ -68,7 +68,7 @@ class CompletedTransaction(NamedTuple):
 class ProducerStates:
     """Producer id -> Producer. Changes can be taken back until `commit`."""
 
-    __slots__ = ("_completed", "_completed_now", "_ongoing", "_states", "_undo")
+    __slots__ = ("_completed", "_completed_now", "_ongoing", "_states", "_undo", "snapshot_offset")
 
     def __init__(self) -> None:
         self._states: dict[int, ProducerStateEntry] = {}
@@ -76,6 +76,9 @@ class ProducerStates:
         self._completed: list[CompletedTransaction] = []
         self._completed_now: list[CompletedTransaction] = []
         self._undo: list[tuple[int, ProducerStateEntry | None]] = []
+        self.snapshot_offset = 0
+        """The offset of the snapshot that these states were loaded from. A snapshot has no completed transactions, so
+        `first_undecided_offset` may be too high for a high watermark below this offset."""
 
     def get(self, producer_id: int) -> ProducerStateEntry | None:
         return self._states.get(producer_id)

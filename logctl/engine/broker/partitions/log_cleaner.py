@@ -193,7 +193,10 @@ class LogCleaner:
         place = LogPosition(replica.topic, replica.partition)
         wall_ms = self._wall.at(now_ms)
         recent = self._start_of_recent_commits(replica, wall_ms) if replica.topic == _OFFSETS_TOPIC else None
-        return measure(log, directory.compacted_to(place), replica.last_stable_offset, wall_ms, recent)
+        cleaned_to, stable_offset = directory.compacted_to(place), replica.last_stable_offset
+        if replica.high_watermark < log.producers.snapshot_offset:  # a marker in between may still be truncated
+            stable_offset = min(stable_offset, cleaned_to if cleaned_to <= log.end_offset else 0)
+        return measure(log, cleaned_to, stable_offset, wall_ms, recent)
 
     def _start_of_recent_commits(self, replica: Replica, wall_ms: int) -> int | None:
         """Return the first offset of the recent segments that Apache Kafka would not have closed yet."""
