@@ -81,13 +81,13 @@ def keep_unfinished(connection: Connection, view: memoryview, start: int, end: i
 
 
 def _grow(connection: Connection) -> bool:
-    """Make room in the connection's own buffer; False when it must wait, with reading paused."""
+    """Make room in the connection's own buffer; False when nothing may be received into the buffer now."""
     own, filled, buffers = connection.own, connection.filled, connection.server.buffers
     assert own is not None
-    if connection.muted:
-        _pause_if_full(connection)
-        return False
     frame_bytes = announced_bytes(own)
+    if connection.muted or frame_bytes <= filled:  # a whole frame: unmuted in this tick, and not resumed yet
+        consume_own(connection)
+        return False
     arrived = _arrived(connection, filled, frame_bytes)
     if not buffers.allows(connection, capacity(arrived, frame_bytes) - filled):
         connection.pause()

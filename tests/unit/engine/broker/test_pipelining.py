@@ -190,6 +190,28 @@ def test_a_client_that_is_owed_too_much_is_not_read_from(live: LiveServer, monke
     assert [offset for _, offset in offsets(client, 20)] == list(range(20))
 
 
+def test_a_request_that_arrives_as_a_connection_is_unmuted_is_served(
+    live: LiveServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(connection_room, "DELAYED_MAX", 1)
+    client = live.connect()
+    send(live, client, 0)
+    [connection] = live.server.connections.values()
+    client.send(produce(0, acks=1), 9)
+    wait_until(lambda: connection.filled, "the second request to be buffered")
+    resume_soon = type(live.server).resume_soon
+
+    def receive_first(server: Any, unmuted: Any) -> None:
+        """Read before the tick ends, as when one poll reports a finished flush and then this socket."""
+        resume_soon(server, unmuted)
+        client.send(produce(0, acks=1), 9)
+        unmuted.readable()
+
+    monkeypatch.setattr(type(live.server), "resume_soon", receive_first)
+    asks_from(live, 1)
+    assert offsets(client, 3) == [(1, 0), (2, 1), (3, 2)]
+
+
 def test_time_runs_out_for_each_request_by_its_own_measure(live: LiveServer) -> None:
     client, hasty = live.connect(), live.connect()
     send(live, client, 0)
