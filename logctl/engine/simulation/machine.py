@@ -143,7 +143,7 @@ class Machine:
 
     @property
     def listens(self) -> bool:
-        return self.node is not None and not self.node.server.is_withdrawn
+        return self.node is not None and self.node.server.listens
 
     @property
     def is_idle(self) -> bool:

@@ -162,6 +162,7 @@ class SocketEnd:
         pass
 
     def recv_into(self, view: memoryview) -> int:
+        assert len(view), "a socket returns 0 for an empty buffer, which would be taken for the end of the connection"
         if not self._arrived:
             if self._ended:
                 return 0

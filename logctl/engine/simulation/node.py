@@ -199,7 +199,14 @@ class SimulatedServer(Server):
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
 
+    @property
+    def listens(self) -> bool:
+        return not self.stopping and not self.is_withdrawn
+
     def admit(self, end: ServerEnd, port: int, host: str = "10.0.0.2", listener: str = FOR_CLIENTS) -> None:
+        if not self.listens:  # closing a listener resets the connections in its backlog
+            end.close()
+            return
         self.now_ms = self.clock()
         self.admission.admit(cast(Any, end), host, port, listener)
 
