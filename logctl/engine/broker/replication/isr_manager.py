@@ -295,7 +295,9 @@ class IsrManager:
         self._check_space(replica)
         if followers.may_join(broker_id, replica.joining_offset) and (not is_full or followers.lack_space):
             registered = self._context.image.brokers.get(broker_id)
-            if registered is not None and registered.active:
+            start_offset = (replica.outline or replica.log).start_offset
+            has_missed_a_trim = 0 <= followers.members[broker_id].start_offset < start_offset
+            if registered is not None and registered.active and not has_missed_a_trim:
                 self._want(replica, (*followers.isr, broker_id))
 
     def space_changed(self) -> None:

@@ -127,3 +127,20 @@ def test_a_leader_that_goes_says_so() -> None:
     room.fence(1)
     settle(room, 100)
     assert told == [(errors.NOT_LEADER_OR_FOLLOWER, -1)]
+
+
+def test_a_follower_that_missed_a_trim_is_in_sync_only_after_it_has_trimmed() -> None:
+    room = five_records()
+    room.crash(3, power=False)
+    room.fence(3)
+    settle(room, 100)
+    delete(room, 1, 3)
+    settle(room, 300)
+    room.register(3)
+    room.unfence(3)
+    leader = room.nodes[1]
+    leader.hear()
+    for start_offset, proposed in ((0, None), (3, (1, 2, 3))):
+        leader.replica.follower_asked(3, leader.broker.image.brokers[3].epoch, 5, start_offset, room.now_ms)
+        leader.broker.note_follower(leader.replica, 3, is_full=False)
+        assert leader.replica.followers.proposed == proposed
