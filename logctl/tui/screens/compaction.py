@@ -182,7 +182,7 @@ class Compaction(ResourceView):
             *(figure(column, self.store, SIZES.name, missing=NOT_READ) for column in figures),
             figure(plain("STATE", "state", spare=ESSENTIAL), self.store, STATUS.name, _state_style, NOT_READ),
             figure(_UNCOMPACTED, self.store, STATUS.name, missing=NOT_READ),
-            *(listed(column)._replace(field="") for column in _SETTINGS),  # plain text in a filter finds only names
+            *(listed(column)._replace(is_searched=False) for column in _SETTINGS),
         ]
 
     def detail(self, item: Item, width: int) -> Detail | None:

@@ -43,7 +43,7 @@ _IDENTIFIERS: Final = frozenset({"ID", "NODE", "BROKER", "LEADER", "COORDINATOR"
 class TableColumn(NamedTuple):
     """`text`: what the cell shows; `value`: what it is sorted and compared by; `style`: ALERT, WARNING, GOOD, MUTED or
     nothing. `spare`: the column with the highest is the first that a narrow window leaves out. `wide`: shown only with
-    all columns. `field`: of the item, where the column shows nothing but that; a filter searches these.
+    all columns. `field`: of the item, where the column shows nothing but that.
     `least`: cells that a name has before columns are left out for it. `spans`: splits the aligned text of a cell, given
     with its role, into parts of several roles. `is_known`: False hides a figure that the cluster does not report."""
 
@@ -68,6 +68,8 @@ class TableColumn(NamedTuple):
     """The source of figures that arrive after the rows. It reads all rows while the column sorts or filters."""
     count_unread: Callable[[Sequence[Item]], int] | None = None
     """A quicker way to the result of `unread`."""
+    is_searched: bool = True
+    """Whether the plain text of a filter is searched in this column."""
 
     def unread(self, items: Sequence[Item]) -> int:
         """Count the items whose figure was not read, or could not be read."""
@@ -78,7 +80,8 @@ class TableColumn(NamedTuple):
 
     def for_filter(self, *, is_hidden: bool = False) -> Column:
         """Return the column for a `RowFilter`. Hidden columns and figures are searched only by their title."""
-        column = Column(self.title, self.text, self.number, is_hidden or bool(self.source), self.value)
+        needs_title = is_hidden or bool(self.source) or not self.is_searched
+        column = Column(self.title, self.text, self.number, needs_title, self.value)
         return column._replace(field=self.field, unit=self.unit, is_minimum=self.is_minimum)
 
     @property
