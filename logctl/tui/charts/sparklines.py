@@ -54,4 +54,4 @@ def _column(store: ReadingStore, past: str, draw: Callable[[str], str]) -> Table
     def text(item: Item) -> str:
         return cached(item["name"], store.now_s() // _REDRAW_S, store.value(past))
 
-    return TableColumn("TREND", text, lambda item: None)
+    return TableColumn("TREND", text, lambda item: None, is_searched=False)

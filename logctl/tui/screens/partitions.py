@@ -280,7 +280,8 @@ class Partitions(TopicPage):
         name = name._replace(rank=itemgetter("topic", "partition"))
         if len(self.topic) > name.least:  # the title has the topic
             name = name._replace(text=lambda item: str(item["partition"]), value=itemgetter("partition"), number=True)
-        return [name, leader, _by_list(replicas), _by_list(isr), moving, _by_list(faults), *figures, *others]
+        brokers = [column._replace(is_searched=False) for column in (_by_list(replicas), _by_list(isr), moving)]
+        return [name, leader, *brokers, _by_list(faults), *figures, *others]
 
     def faulty(self, item: Item) -> bool:
         return bool(item["faults"])
