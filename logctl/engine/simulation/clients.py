@@ -287,6 +287,13 @@ class IdempotentProducer(SimulatedProducer):
         queue = self._queues.get(partition)
         if queue is None:
             return
+        is_gap = code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER and queue.batches[0] is batch
+        if is_gap and self.world.ledger.is_lossy(partition):
+            # The error is right if an acknowledged batch was destroyed. Real clients get a new id or epoch too.
+            self.producer_id = -1
+            self._queues.clear()
+            self.session.close()
+            return
         # A deposed leader may lack batches: with several replicas only liveness is checked.
         oldest = queue.batches[0] is batch and self.world.ledger.replica_count(partition) == 1
         name = self.world.ledger.name_of(partition)
