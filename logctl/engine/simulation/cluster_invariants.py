@@ -12,7 +12,7 @@ The message of `InvariantViolation` begins with the name of the invariant:
 - *elected*: a new leader of a partition was in sync or eligible, or has won a comparison of logs, unless an unclean
   election was requested; its leader epoch never falls;
 - *one leader* of a partition and leader epoch; its *high watermark* never falls and is on the disk of all in-sync
-  replicas;
+  replicas, or in remote storage if a log that has lost records continues behind its remote segments;
 - *in sync*: a replica that joins the in-sync set has everything below the high watermark on its disk;
 - *whole*: a new leader of a partition has everything that was acknowledged or read;
 - *matching*: below the high watermark all replicas of a partition hold the same bytes; those of a compacted one the
@@ -335,7 +335,8 @@ class ClusterInvariants:
         )
         members = [one for one in replica.isr if (one, *key) not in self._lost]
         behind = [one for one in members if self.replicas_durable.get((one, *key), 0) < end]
-        if replica.durable:
+        is_remote = replica.log.has_remote_part and end <= replica.log.local_start_offset
+        if replica.durable and not (is_remote and self.ledger.is_lossy(key)):
             ensure(
                 not behind,
                 f"high watermark: {name} is committed up to offset {end}, but in-sync replicas {behind} have not "

@@ -148,6 +148,8 @@ class HistoryReader(SimulatedClient):
             answer = response.responses[0].partitions[0]
             if answer.error_code == errors.OFFSET_OUT_OF_RANGE:
                 positions[partition] = self.world.ledger.leader_starts.get(partition, 0)
+                if positions[partition] == offset:  # a follower has answered; it would refuse a consumer's ListOffsets
+                    self.session.wrong_node(errors.NOT_LEADER_OR_FOLLOWER)
             elif not self._is_refused(partition, offset, answer.error_code):
                 self._take(partition, offset, answer)
             if positions.get(partition, 0) > offset and self.session.reaches_leader(partition):
