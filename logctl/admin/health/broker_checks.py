@@ -101,9 +101,11 @@ def slow_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
         if slow_brokers == {broker} and len(view.brokers) > 1:
             can_drain = all(topic.most_replicas < len(view.brokers) for topic in view.topics.values())
             hint += (
-                f". Writes also wait for a follower, so moving leaders does not help: stop broker {broker} until its "
-                "disk is repaired, if the other brokers have enough replicas in sync"
-            ) + (", or drain the broker" if can_drain else "")
+                ". Writes also wait for a follower, so moving leaders does not help. If the other brokers have enough "
+                f"replicas in sync, stop broker {broker}, repair or replace its disk, and only then start it again. "
+                "Meanwhile health cannot see the disk: it reports the broker as down, and its advice to start the "
+                "broker must wait for the repair"
+            ) + (". To keep all replicas in sync instead, drain the broker" if can_drain else "")
         yield finding_of(FindingSeverity.WARNING, f"broker {broker}", sentence, hint)
 
 

@@ -221,6 +221,8 @@ def test_a_slow_disk_is_named_and_gets_no_leaders():
     assert "/data/b takes 1.5 s" in cause["detail"]
     assert ("stop broker 2" in cause["hint"], "drain" in cause["hint"]) == (True, False)
     assert not any("partition elect" in finding.hint for finding in judge(view))
+    steps = ["stop broker 2", "repair or replace its disk", "only then start", "reports the broker as down"]
+    assert sorted(steps, key=cause["hint"].index) == steps
 
 
 def with_full_brokers(brokers, size_mib):
