@@ -13,11 +13,13 @@ from collections.abc import Collection
 from typing import Final
 
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_of
+from logctl.admin.listings.wording import join_names
 from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
+from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
-from logctl.wire.access_control import ANY
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.wire.access_control import ANY, AclOperation, AclPermission
 
 _COMPANION: Final = "User:logctl-restore/"
 
@@ -58,6 +60,41 @@ def deny_only(cluster: Cluster, topic: str, principals: Collection[str], deadlin
         subjects = {entry_of(rule): f"cannot {verb} the temporary ACLs of topic {topic}" for rule in rules}
         for error in filter(None, change(cluster, subjects, deadline)):
             raise error
+
+
+def check_may_lift(cluster: Cluster, topic: str, deadline: Deadline) -> None:
+    """Raise AccessDenied if an unfinished restore has left temporary ACLs that this user cannot remove. A user who may
+    not see ACLs notices them by the lack of the right to write to the topic."""
+    if has_cluster_right(cluster, AclOperation.ALTER, deadline):
+        return
+    ask = "ask a user with `alter` on the cluster to run"
+    rules = temporary_rules(visible_rules(cluster, deadline, AclPermission.DENY))
+    if principals := [rule.principal for rule in rules if rule.resource_name == topic]:
+        from logctl.admin.changes.registry import find
+
+        denials = {"topic": [topic], "deny_principal": principals, "deny_host": [ANYWHERE], "operation": ["write"]}
+        raise AccessDenied(
+            f"you may not remove the temporary ACLs of an unfinished restore, which deny {join_names(principals, 10)} "
+            f"to write to topic {topic}",
+            f"{ask} `{find('acl', 'revoke').command_line(denials)}`, and then repeat your command",
+        )
+    if has_cluster_right(cluster, AclOperation.DESCRIBE, deadline):
+        return
+    if not _includes(topic_operations(cluster, [topic], deadline).get(topic, -1), AclOperation.WRITE):
+        raise AccessDenied(
+            f"you may not write to topic {topic}, probably because of the temporary ACLs of an unfinished restore, "
+            "which you may neither see nor remove",
+            f"{ask} your command, or the `logctl acl revoke` that `logctl cluster health` shows to that user",
+        )
+
+
+def has_cluster_right(cluster: Cluster, operation: int, deadline: Deadline) -> bool:
+    """Return whether the user has this right on the cluster, or the cluster does not report rights."""
+    return _includes(cluster_operations(cluster, deadline), operation)
+
+
+def _includes(operations: int, operation: int) -> bool:
+    return operations < 0 or bool(operations & 1 << operation)
 
 
 def _denial(topic: str, principal: str) -> Rule:

@@ -28,7 +28,7 @@ from logctl.admin.restoring.closing import (
     replace_settings,
     shut_out_producers,
 )
-from logctl.admin.restoring.denials import deny_only, other_writers, visible_rules
+from logctl.admin.restoring.denials import check_may_lift, deny_only, has_cluster_right, other_writers, visible_rules
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
@@ -36,7 +36,6 @@ from logctl.admin.restoring.transaction import RestoreTransaction, may_use_trans
 from logctl.admin.restoring.writer import PartitionAppender
 from logctl.admin.topics.seals import own_settings
 from logctl.client.admin.builds import honour_closed_topics
-from logctl.client.admin.cluster import cluster_operations
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import list_offsets
@@ -95,19 +94,14 @@ def choose_protection(cluster: Cluster, topic: str, deadline: Deadline) -> Prote
         if may_mark(cluster, topic, deadline):
             return Protection(by_brokers=True)
         missing_right = "alter-configs on the topic"
-    elif cluster.offers("DescribeBuild") and not _has_right(cluster, AclOperation.DESCRIBE, deadline):
+    elif cluster.offers("DescribeBuild") and not has_cluster_right(cluster, AclOperation.DESCRIBE, deadline):
         missing_right = "describe on the cluster"
     own = cluster.client.principal
     writers = other_writers(visible_rules(cluster, deadline), topic, own) if own else []
-    denied = writers if writers and _has_right(cluster, AclOperation.ALTER, deadline) else []
+    denied = writers if writers and has_cluster_right(cluster, AclOperation.ALTER, deadline) else []
     return Protection(
         denied=denied, by_transactions=may_use_transactions(cluster, topic, deadline), missing_right=missing_right
     )
-
-
-def _has_right(cluster: Cluster, operation: int, deadline: Deadline) -> bool:
-    operations = cluster_operations(cluster, deadline)
-    return operations < 0 or bool(operations & 1 << operation)
 
 
 class RestoreGuard:
@@ -125,8 +119,10 @@ class RestoreGuard:
         return self._closed_settings(configs)
 
     def resume(self) -> None:
-        """End the transaction of a stopped run, for a caller that reads the topic before `close` or `seal`."""
+        """End the transaction of a stopped run, for a caller that reads the topic before `close` or `seal`. Raises
+        AccessDenied if this user could not remove that run's temporary ACLs."""
         self._note_marker()
+        check_may_lift(self._cluster, self._name, self._deadline)
         self._take_over()
 
     def close(self, changes: Mapping[str, str | None] | None = None) -> None:

@@ -11,6 +11,7 @@ from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.restoring.denials import check_may_lift
 from logctl.admin.restoring.guard import RestoreGuard
 from logctl.admin.restoring.target import restored_resource
 from logctl.admin.restoring.unfinished import unfinished_restores
@@ -48,6 +49,8 @@ class GiveUpRequest(NamedTuple):
                 f"neither the store nor the journal has an unfinished restore of {', '.join(self.topics)}",
                 "`logctl cluster health` shows how to give up a restore that a topic's settings mark",
             )
+        for name in names:
+            check_may_lift(session.cluster, name, session.deadline)
         steps = tuple(
             Step(
                 give_up.name,

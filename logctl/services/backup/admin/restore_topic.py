@@ -14,6 +14,7 @@ from logctl.admin.changes.state_check import agrees
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_text
 from logctl.admin.listings.wording import counted
+from logctl.admin.restoring.denials import check_may_lift
 from logctl.admin.restoring.guard import Protection, choose_protection
 from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN, has_interim_settings
 from logctl.admin.restoring.target import restored_resource
@@ -259,6 +260,8 @@ class TopicPlanner:
             raise Declined(
                 f"topic {topic.name} already exists, and is the topic that was saved", name_taken(topic.name).hint
             )
+        if is_unfinished(topic, self._ledger):
+            check_may_lift(self._session.cluster, topic.name, self._session.deadline)
         if self._replaces and not any(topic.topic_id):
             raise Declined("--replace needs topic ids, which this cluster lacks", name_taken(topic.name).hint)
         if factor not in (None, topic.replication_factor) and len(topic.partitions) <= content.partition_count:

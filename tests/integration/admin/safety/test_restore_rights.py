@@ -1,8 +1,14 @@
-"""The undo of a deletion by a user who may create and write a topic, but may not change its settings."""
+"""Restores by a user who may create and write a topic, but may change neither its settings nor ACLs."""
+
+import re
+import shlex
+from unittest.mock import patch
 
 import pytest
 from support.clusters.scram_node import scram_node
 from support.command_runner import run_command
+
+from logctl.services.backup.admin import restore_run
 
 LOGIN = "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=ann", "sasl.password=env:P"
 
@@ -61,3 +67,32 @@ def test_a_replacement_that_could_not_seal_the_topic_is_refused_in_the_preview(a
     ann("topic create used")
     ann("record produce used")
     assert "--replace needs alter-configs" in ann("backup restore --topic used --replace --dry-run", 8).err
+
+
+@pytest.mark.parametrize("sees_acls", [False, True])
+def test_a_restore_does_not_end_while_temporary_acls_stay(node, ann, sees_acls):
+    def administer(line):
+        done = node.logctl(*shlex.split(line), "-y")
+        assert not done.code, done.err
+
+    name = f"denied-{sees_acls}"
+    lose(ann, name, "retention.ms=7d")
+    with patch.object(restore_run, "move_groups", side_effect=KeyboardInterrupt):
+        ann(f"backup restore --topic {name} -y", 130)
+    denials = (
+        f"--deny-principal User:ann --deny-principal User:logctl-restore/User:ann --topic {name} --operation write"
+    )
+    administer(f"acl grant {denials}")
+    sight = "--principal User:ann --cluster --operation describe"
+    if sees_acls:
+        administer(f"acl grant {sight}")
+    try:
+        assert "temporary ACLs" in ann("audit resume last -y", 4).err
+        for options in "-y", "--give-up --dry-run", "--give-up -y":
+            refusal = ann(f"backup restore --topic {name} {options}", 8).err
+    finally:
+        if sees_acls:
+            administer(f"acl revoke {sight}")
+    administer(re.findall("`logctl (acl revoke [^`]+)`", refusal)[0] if sees_acls else f"acl revoke {denials}")
+    ann(f"backup restore --topic {name} --give-up -y")
+    ann(f"record produce {name}")
