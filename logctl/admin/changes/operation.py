@@ -222,7 +222,7 @@ class DeletionBackup(NamedTuple):
     save: Callable[[Session, Any, RunningAction], RunningAction]
     """Saves with the value of SAVE_FIRST, and then runs the given step, unless the saving fails."""
     restore_hint: Callable[[Sequence[Step], ClusterTarget], str]
-    """Says for the steps with SAVE_FIRST how to get the records back, for a refused undo."""
+    """Says for a refused undo how to get back the records that these steps have saved, here or on another machine."""
 
 
 PLAN_VERSION: Final = 1

@@ -6,7 +6,8 @@ since by others is not touched, nor is a topic that was deleted and made again u
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.action import action_facts
@@ -38,6 +39,7 @@ from logctl.admin.changes.state_check import (
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.journal.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
+from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.tier_undo import without_lower_retention
 from logctl.admin.plugins import hooks
 from logctl.common.errors import OperationFailed, StalePlan
@@ -57,21 +59,21 @@ class UndoPlan(NamedTuple):
     def wants(self) -> SnapshotRequest:
         if not self.record.is_foreign:
             return self.record.plan().wants
-        from logctl.admin.journal.review import claimed_plan, refusing_nonsense, review_wants
+        from logctl.admin.journal.review import claimed_plan, review_wants
 
-        with refusing_nonsense(self.record):
+        with self._taking_over():
             claimed = claimed_plan(self.record)
             return merged([claimed.wants, review_wants(step.undo for step in claimed.steps if step.undo)])
 
     def plan(self, snapshot: Snapshot) -> Plan:
         """Plan the undo. Raises StalePlan if a resource has changed since the plan, OperationFailed if no completed
         step is reversible, and UsageError on another cluster."""
-        from logctl.admin.journal.review import claimed_plan, refusing_nonsense, reviewed, with_claimed_author
+        from logctl.admin.journal.review import claimed_plan, reviewed, with_claimed_author
 
         record = self.record
         if not record.is_foreign:
             return with_claimed_author(self._reversed(record.plan(), snapshot), record)
-        with refusing_nonsense(record):
+        with self._taking_over():
             claimed = claimed_plan(record)
             settings = {
                 entity: snapshot.settings[entity] for entity in snapshot.settings.keys() & claimed.wants.settings
@@ -86,6 +88,20 @@ class UndoPlan(NamedTuple):
             notes=() if undo.steps else due.notes or (f"plan {record.plan_id} has nothing to undo",),
         )
         return with_claimed_author(undo, record)
+
+    @contextmanager
+    def _taking_over(self) -> Iterator[None]:
+        """Refuse a plan that is nonsense, and add the way to its saved records if the plan cannot be taken over."""
+        from logctl.admin.journal.review import OnlyListed, refusing_nonsense
+
+        with refusing_nonsense(self.record):
+            try:
+                yield
+            except OnlyListed as error:
+                steps = (step for number, step in enumerate(self.record.plan().steps) if number in self.record.done)
+                if saved_hint := _saved_hint(steps, self.target):
+                    error.hint = f"{saved_hint}; or {error.hint}"
+                raise
 
     def _reversed(self, plan: Plan, snapshot: Snapshot) -> Plan:
         plan = plan._replace(changes=tuple(_restorable(self._as_created(change)) for change in plan.changes))
@@ -172,7 +188,7 @@ class UndoPlan(NamedTuple):
 
 def _saved_hint(steps: Iterable[Step], target: ClusterTarget) -> str:
     """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
-    saved = [step for step in steps if SAVE_FIRST in step.arguments]
+    saved = [step for step in steps if SAVE_FIRST in step.arguments or step.arguments.get(AUTHOR_SAVES)]
     backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if saved else []
     return "; ".join(backup.restore_hint(saved, target) for backup in backups)
 

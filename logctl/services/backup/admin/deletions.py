@@ -52,6 +52,7 @@ from logctl.wire.closed_topics import SEAL_SETTINGS, is_restoring
 _UNDELETE: Final = "backup-topic.restore"
 _SWITCHED_OFF: Final = "LOGCTL_BACKUP=off: the records are not saved first"
 _WITHOUT: Final = "to delete without a backup, set LOGCTL_BACKUP=off for the command"
+_ANY_POINT: Final = "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
 _REOPEN_S: Final = 10.0
 _LOST: Final = "records that arrive after the last save are lost"
 
@@ -233,13 +234,19 @@ def _not_saved(error: LogctlError) -> OperationFailed:
 
 def saved_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
     """Return the commands that restore what the steps have saved: deleted topics in place, trimmed topics as copies."""
+    from logctl.services.backup.admin.successors import undo_source
+
+    if SAVE_FIRST not in steps[0].arguments:
+        return _colleagues_hint(steps, target)
     deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps]
-    point_ids = {}
+    found = {}
     with suppress(LogctlError):
-        point_ids = {
-            point["deletion"]: point["id"] for point in open_backups(deletions[0]["store"], None).points().points
-        }
-    found = {saved["name"]: point_ids[saved["label"]] for saved in deletions if saved["label"] in point_ids}
+        store = open_backups(deletions[0]["store"], None)
+        points = store.points().points
+        labelled = {point["deletion"]: point for point in points}
+        for saved in deletions:
+            if point := labelled.get(saved["label"]):
+                found[saved["name"]] = undo_source(store, points, point, saved["name"])["base"]
     if found and all(step.action == "topic.delete" for step in steps):
         from logctl.services.backup.admin.restore_advice import replace_hint
 
@@ -248,8 +255,18 @@ def saved_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
     copies = (f"logctl backup restore --topic {name} --point {point} --as NAME" for name, point in found.items())
     commands = [f"`{command_for(target, command)}`" for command in copies]
     if not commands:
-        return "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
+        return _ANY_POINT
     return f"restore the saved records into a new topic with {join_names(commands)}"
+
+
+def _colleagues_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
+    """Return the commands for the steps of another machine, whose stores and labels the shared journal lacks."""
+    hints = ["the plan's author has saved the records in the backup store that `logctl audit show` names"]
+    if deleted := [f"--topic {_deleted_topic(step)}" for step in steps if not step.trimmed_topics]:
+        hints.append(f"with that store, run `{command_for(target, ' '.join(['logctl backup restore', *deleted]))}`")
+    if any(step.trimmed_topics for step in steps):
+        hints.append(f"for trimmed records, {_ANY_POINT}")
+    return "; ".join(hints)
 
 
 def with_restores(plan: Plan, session: Session) -> Plan:
@@ -257,7 +274,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
     from logctl.services.backup.admin.application_warnings import application_warnings
     from logctl.services.backup.admin.restore_advice import replace_command
     from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
-    from logctl.services.backup.admin.successors import undo_source
+    from logctl.services.backup.admin.successors import namesake_warnings, points_until, undo_source
 
     steps: list[Step] = []
     changes, warnings = {change.resource: change for change in plan.changes}, list(plan.warnings)
@@ -272,7 +289,8 @@ def with_restores(plan: Plan, session: Session) -> Plan:
             message = f"the point from before the deletion of topic {name} was pruned from {store.url}, or is damaged"
             raise NotFound(message, f"look for other points with `logctl backup list --topic {name}`")
         command = partial(replace_command, session, step.arguments["store"])
-        source, namesakes = undo_source(store, stored, points[-1], name, command)
+        source = undo_source(store, stored, points[-1], name)
+        namesakes = namesake_warnings(store, points_until(stored, points[-1]), source, command)
         planner = TopicPlanner(session, store, source, TopicOptions())
         restore = planner.plan(step.arguments["store"])
         steps += restore.steps

@@ -14,7 +14,7 @@ from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_from, record_count
 from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
-from logctl.services.backup.model.selection import whole_topic
+from logctl.services.backup.model.selection import used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
 _FIRST_BATCH: Final = FetchOptions(max_bytes=1 << 20, partition_bytes=32 << 10)
@@ -28,22 +28,27 @@ def replaced_topics(
     store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic], command: ReplaceCommand
 ) -> Iterator[tuple[str, bool]]:
     """Yield a warning for each topic that was created again since its last point, other than by a restore, and
-    whether the earlier topic was deleted unsaved."""
+    whether the earlier topic was deleted unsaved. The warning offers the last topic of that name that had records."""
     for name, topic in topics.items():
         last = _last_point(points, name)
         if last is None or last["topics"][name] == topic["id"] or name in last["unfinished"]:
             continue
-        earlier = "the earlier topic"
+        offered, count = last, None
         with suppress(BackupDamaged):
-            lost = store.index(last["id"])["topics"][name]
+            offered = next(used_namesakes(points, name, store.index), last)
+            lost = store.index(offered["id"])["topics"][name]
             if is_restored_from(store, topic, lost):
                 continue
-            earlier += f" with {counted(record_count(lost), 'record')}"
-        sentence = (
-            f"topic {name} was deleted and created again, and now has {counted(record_count(topic), 'record')}; "
-            f"`{command(whole_topic(last['id'], name))}` brings back {earlier}"
-        )
-        yield sentence, not last["deletion"]
+            count = record_count(lost)
+        sentence = f"topic {name} was deleted and created again, and now has {counted(record_count(topic), 'record')}"
+        if count != 0:
+            earlier = "the earlier topic" + (f" with {counted(count, 'record')}" if count else "")
+            yield (
+                f"{sentence}; `{command(whole_topic(offered['id'], name))}` brings back {earlier}",
+                not last["deletion"],
+            )
+        elif not last["deletion"]:
+            yield f"{sentence}; the earlier topic was empty at its last point, {last['id']}", True
 
 
 def deleted_topics(points: Sequence[Point], absent: Iterable[str]) -> Iterator[str]:

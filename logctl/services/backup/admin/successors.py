@@ -52,15 +52,15 @@ def preferred_source(
     return {**source, "base": chosen["id"]}
 
 
-def undo_source(
-    store: BackupStore, points: Sequence[Point], deletion: Point, name: str, command: ReplaceCommand
-) -> tuple[TopicSource, list[str]]:
-    """Return the source for the undo of a deletion, and the warnings about earlier topics of that name."""
-    own = [point for point in points if point["cluster_id"] == deletion["cluster_id"] and point["id"] <= deletion["id"]]
+def points_until(points: Sequence[Point], last: Point) -> list[Point]:
+    """Return the points of the same cluster up to this point."""
+    return [point for point in points if point["cluster_id"] == last["cluster_id"] and point["id"] <= last["id"]]
+
+
+def undo_source(store: BackupStore, points: Sequence[Point], deletion: Point, name: str) -> TopicSource:
+    """Return the source for the undo of a deletion."""
     source = whole_topic(deletion["id"], name)
-    if name not in deletion["unfinished"]:
-        source = preferred_source(store, own, source)
-    return source, list(namesake_warnings(store, own, source, command))
+    return source if name in deletion["unfinished"] else preferred_source(store, points_until(points, deletion), source)
 
 
 def namesake_warnings(
@@ -80,6 +80,8 @@ def namesake_warnings(
     for topic_id, point in reversed(last_points.items()):  # the order in which the commands must run
         is_joined = topic_id in replaced and name in point["unfinished"]
         if topic_id in (taken["topics"][name], kept_id) or is_joined or _is_merged(store, taken, point, name):
+            continue
+        if point["id"] < taken["id"] and _count(store, point, name) == 0:
             continue
         advice = f"if you need that topic, run `{command(whole_topic(point['id'], name))}`"
         if name in point["unfinished"]:
@@ -128,7 +130,13 @@ def _topic(store: BackupStore, point: Point, name: str) -> SavedTopic:
     return store.index(point["id"])["topics"][name]
 
 
-def _size(store: BackupStore, point: Point, name: str) -> str:
+def _count(store: BackupStore, point: Point, name: str) -> int | None:
+    """Return the number of the topic's records in the point, or None if the point is damaged."""
     with suppress(BackupDamaged):
-        return counted(record_count(_topic(store, point, name)), "record")
-    return "damaged"
+        return record_count(_topic(store, point, name))
+    return None
+
+
+def _size(store: BackupStore, point: Point, name: str) -> str:
+    count = _count(store, point, name)
+    return "damaged" if count is None else counted(count, "record")

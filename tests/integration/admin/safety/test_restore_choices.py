@@ -1,6 +1,7 @@
 """A restore takes the chosen points, topics and settings, and spares an existing topic that differs from them."""
 
 import json
+import re
 from unittest.mock import patch
 
 import pytest
@@ -193,3 +194,26 @@ def test_an_inherited_retention_that_would_delete_restored_records_is_raised(log
     logctl(save)
     configs = arguments(logctl, f"{restore} --as @-copy")["topic"]["configs"]
     assert int(configs.get("retention.ms", 0)) > 365 * 86_400_000
+
+
+def test_no_advice_offers_a_topic_that_was_saved_empty(logctl, save, tmp_path):
+    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
+    with_records = arguments(logctl, "backup restore -C saving --as @-copy")["source"]["base"]
+    recreate(logctl)
+    deletion = logctl("topic delete @ -y -C saving -o json").json["id"]
+    logctl("topic create @ --partitions 2")
+    produce(logctl, "x")
+    for advice in logctl(f"audit undo {deletion} -C saving", code=9).err, logctl(save).err:
+        assert re.findall(r"--point (\S+)", advice) == [with_records]
+    warnings = logctl.plan("backup restore -C saving --as @-copy")["warnings"]
+    assert set(re.findall(r"--point (\S+)", " ".join(warnings))) == {with_records}
+
+
+@pytest.mark.parametrize("name", ["@", "@-other"])
+def test_a_backup_is_silent_after_the_undo_of_an_empty_topics_deletion(logctl, save, tmp_path, name):
+    logctl(f"context add saving -b {logctl.bootstrap} --backup-store {tmp_path}")
+    logctl("topic delete @ -y")
+    logctl(f"topic create {name} --partitions 2")
+    logctl(f"topic delete {name} -y -C saving")
+    logctl("audit undo last -y -C saving")
+    assert "remaining" not in logctl(f"backup create -C saving --topic {name} -o json").json

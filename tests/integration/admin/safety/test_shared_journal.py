@@ -1,5 +1,6 @@
 """A colleague's plan is confirmed and checked anew, leases exclude each other, and the team's topics are spared."""
 
+import re
 from contextlib import ExitStack, suppress
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -298,3 +299,19 @@ def test_no_work_counts_as_closed_while_the_journal_cannot_be_read(ann, session)
     assert plan_id in MergedJournal(session.cluster, whole=True).closed_ids
     with patch.object(DocumentTable, "refresh", return_value=OperationFailed("no leader")):
         assert not MergedJournal(session.cluster, whole=True).closed_ids
+
+
+def test_the_undo_of_a_colleagues_saved_deletion_names_the_restore(ann, bob, tmp_path):
+    def advice(plan_id, code):
+        return re.findall("`logctl (backup restore [^`]+)`", bob(f"audit undo {plan_id} -y", code).err)
+
+    ann(f"context add saving -b {ann.bootstrap} --backup-store {tmp_path}")
+    ann.write("ab")
+    trim = ann("topic trim @:0 --before-offset 1 -y -C saving -o json").json["id"]
+    assert "--as NAME" in advice(trim, 1)[0]
+    deletion = ann("topic delete @ -y -C saving -o json").json["id"]
+    [command] = advice(deletion, 1)
+    ann("topic create @")
+    assert advice(deletion, 9) == [command]
+    bob(f"{command} --store {tmp_path} -y")
+    assert ann.keys() == "b"
