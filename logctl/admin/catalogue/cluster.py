@@ -84,13 +84,14 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
     counts, quorum = partition_counts(view), view.quorum
     possible_voters = quorum.addresses.keys() & {node.node_id for node in quorum.observers} if quorum else ()
     holding = {broker for topic in view.topics.values() for one in topic.partitions for broker in one.replicas}
+    lacks_min_isr = "min_isr" in view.unseen or view.denied_min_isr
     return {
         "id": view.cluster_id,
         "controller": active_controller(view),
         "missing_brokers": sorted((holding | view.fenced) - view.brokers.keys() - {-1}),
         "offline_partitions": counts.offline,
         "under_replicated": counts.under_replicated,
-        "under_min_isr": counts.under_replicated if "min_isr" in view.unseen else counts.under_min_isr,
+        "under_min_isr": counts.under_replicated if lacks_min_isr else counts.under_min_isr,
         "moving": None if "moves" in view.unseen else len(view.moves),
         "reports_replicas": bool(holding) or not any(topic.partitions for topic in view.topics.values()),
         "voters": sorted(node.node_id for node in quorum.voters) if quorum else [],

@@ -7,7 +7,8 @@ the next fault may end that; `info`: worth knowing, and no fault. Partitions of 
 one finding, so that a broker that is down does not give hundreds of findings.
 
 A check that cannot be made is a finding instead of a pass: a warning when a fault prevents it (a broker that does not
-answer), an info when the cluster does not offer the API or the user lacks the right.
+answer), an info when the cluster does not offer the API or the user lacks the right. A right that is missing for
+some topics gives such an info for each of them, and the other topics are checked.
 
 `judge` returns all findings of a view; `find` fetches what the named checks need and returns the `serious` findings
 and the checks that were not permitted. The executor's gates call `find`: a step may begin when it returns nothing.
@@ -121,5 +122,8 @@ def _made(check: Check, view: ClusterView, limits: HealthThresholds) -> Iterator
     hindered = [part for part in check.needs if part in view.unseen]
     if not hindered:
         yield from check.make(view, limits)
+        for part in check.needs:
+            for topic, error in sorted(view.denied_topics(part).items()):
+                yield not_made(part, error)._replace(subject=f"topic {topic}")
     elif not isinstance(view.unseen[hindered[0]], NeedsKRaft):
         yield not_made(hindered[0], view.unseen[hindered[0]])

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from logctl.admin.health.checks import judge, known, parts_of
 from logctl.admin.health.findings import HealthFinding, HealthThresholds, verdict
+from logctl.admin.health.presumed_moves import presumed_moves
 from logctl.admin.moves.monitor import MoveMonitor, SeenReplicas
 from logctl.admin.nodes.cluster_view import ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
@@ -48,12 +49,15 @@ class HealthMonitor:
         """The health now. Raises only when no broker can be reached."""
         parts = parts_of(self.checks)
         view = look(cluster, deadline, parts, earlier=self._earlier, clock=self._clock, reuse=self._reuse)
+        if view.are_moves_denied:
+            view = view._replace(moves=presumed_moves(view, self._earlier))
         self._earlier = view
         return self.report(view)
 
     def report(self, view: ClusterView) -> HealthReport:
         """Judge the next view, with the progress of its moves since the earlier views. Sends no request."""
-        if visible := {place: move for place, move in view.moves.items() if place[0] in view.topics}:
+        visible = {place: move for place, move in view.moves.items() if place[0] in view.topics}
+        if visible and not view.are_moves_denied:
             view = view._replace(move_progress=self._moves.measure(visible, _seen_replicas(view), view.throttles))
         elif "moves" not in view.unseen:
             self._moves = MoveMonitor()

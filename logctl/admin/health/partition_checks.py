@@ -13,6 +13,7 @@ from logctl.admin.health.findings import (
     HealthThresholds,
     finding_of,
     first_ten,
+    not_made,
 )
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.nodes.cluster_view import ClusterView, missing
@@ -68,6 +69,11 @@ def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[He
         "with a replica that is not in sync",
         hint,
     )
+    if view.are_moves_denied:
+        gap = not_made("moves", view.unseen["moves"])
+        doubt = "with a replica that is not in sync, or that a reassignment is adding"
+        for found in _by_topic(view, lambda name, one: (name, one.number) in view.moves, gap.severity, doubt, gap.hint):
+            yield gap._replace(subject=found.subject, sentence=found.sentence)
 
 
 def under_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

@@ -25,8 +25,9 @@ A `ClusterView` is put together from parts, each of which costs a request or one
     tiers      settings of all topics, only in a cluster with the metadata topic of tiered storage. No check needs them
 
 `look` asks for the parts that are wanted. A part that could not be had is in `unseen` with its reason, a broker that
-did not answer in `silent`; nothing is left out without a reason. No part may use up the whole deadline: a broker that
-does not answer takes a few seconds. A single run reads most parts together (parts_ahead.py).
+did not answer in `silent`, a topic that the user may not read in `denied_topics`; nothing is left out without a reason.
+No part may use up the whole deadline: a broker that does not answer takes a few seconds. A single run reads most parts
+together (parts_ahead.py).
 
 With `reuse`, a view takes over those parts of the `earlier` view that change slowly and cost much, unless brokers have
 come or gone, replicas are moving, or the part showed a fault that the operator may be fixing.
@@ -135,6 +136,17 @@ class ClusterView(NamedTuple):
     refused_commands: tuple[str, ...] = ()
     has_logctl_nodes: bool = False
     closed_topics: tuple[ClosedTopic, ...] = ()
+    denied_min_isr: Mapping[str, LogctlError] = MappingProxyType({})
+    denied_transactions: Mapping[str, LogctlError] = MappingProxyType({})
+
+    def denied_topics(self, part: str) -> Mapping[str, LogctlError]:
+        """Return the refusal of each topic that this part leaves out for want of a right."""
+        return {"min_isr": self.denied_min_isr, "transactions": self.denied_transactions}.get(part, {})
+
+    @property
+    def are_moves_denied(self) -> bool:
+        """Whether the user may not list reassignments. `HealthMonitor` then puts presumed moves into `moves`."""
+        return isinstance(self.unseen.get("moves"), AccessDenied)
 
     @property
     def unreachable(self) -> set[int]:
@@ -167,7 +179,7 @@ _REUSED: Final = {
     "listeners": ("open_listeners has_remote_storage", _SETTINGS_REUSE),
     "settings": ("differing_settings", _SETTINGS_REUSE),
     "compaction": ("uncompacted", _SETTINGS_REUSE),
-    "transactions": ("transactions", 150),
+    "transactions": ("transactions denied_transactions", 150),
     "closed": ("closed_topics", _SETTINGS_REUSE),
     "damage": ("storage_faults", 150),
     "builds": ("builds controllers_without_build", _SETTINGS_REUSE),
@@ -354,11 +366,14 @@ def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
         return view
     need(cluster, "DescribeConfigs", deadline)
     described, refused = topic_configs(cluster, names, deadline, ["min.insync.replicas"])
-    for name, error in refused.items():
-        if not (name in TEAM_TOPICS and isinstance(error, AccessDenied)):
+    for error in refused.values():
+        if not isinstance(error, AccessDenied):
             raise error
     values = {name: entry.value for name, entries in described.items() for entry in entries}
-    return view._replace(min_isr={name: int(value) for name, value in values.items() if value})
+    return view._replace(
+        min_isr={name: int(value) for name, value in values.items() if value},
+        denied_min_isr={name: error for name, error in refused.items() if name not in TEAM_TOPICS},
+    )
 
 
 def missing(partition: Any, adding: Iterable[int] = ()) -> list[int]:
@@ -505,8 +520,9 @@ def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) 
         name: [partition.number for partition in topic.partitions if partition.leader in answering]
         for name, topic in view.topics.items()
     }
-    found = blocking_transactions(cluster, led, int(time.time() * 1000), deadline, identify=not view.unreachable)
-    return view._replace(transactions=found)
+    now_ms = int(time.time() * 1000)
+    found, denied = blocking_transactions(cluster, led, now_ms, deadline, identify=not view.unreachable)
+    return view._replace(transactions=found, denied_transactions=denied)
 
 
 def _with_closed(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

@@ -21,7 +21,7 @@ from logctl.client.admin.transactions import ProducerState, TransactionDescripti
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.system import shell_words
 
 _SHOWN: Final = 3
@@ -123,13 +123,14 @@ class BlockingTransaction(NamedTuple):
 
 def blocking_transactions(
     cluster: Cluster, partitions: Wanted, now_ms: int, deadline: Deadline, *, identify: bool = True
-) -> tuple[BlockingTransaction, ...]:
-    """Oldest first. `identify`: ask the coordinators. Raises the error of a partition that cannot be read, unless the
-    partition was deleted or is changing its leader."""
+) -> tuple[tuple[BlockingTransaction, ...], dict[str, LogctlError]]:
+    """Return the transactions, oldest first, and the refusal of each blocked topic that the user may not read.
+    `identify`: ask the coordinators. Raises any other error of a partition, unless the partition was deleted or is
+    changing its leader."""
     ends = _ends_of_blocked(cluster, partitions, deadline)
-    oldest = _oldest_open(cluster, ends, deadline)
+    oldest, denied = _oldest_open(cluster, ends, deadline)
     if not oldest:
-        return ()
+        return (), denied
     known, is_complete = _known(cluster, {state.producer_id for state in oldest}, deadline) if identify else ({}, False)
     tracked: dict[int, list[ProducerState]] = {}
     untracked: list[ProducerState] = []
@@ -140,7 +141,8 @@ def blocking_transactions(
     confirmed = still_open(cluster, untracked, deadline)
     _raise_if_unread(confirmed.failures.values())
     found += [_untracked(state, known.get(state.producer_id), is_complete, ends, now_ms) for state in confirmed.states]
-    return tuple(sorted(found, key=lambda transaction: (not transaction.is_hanging, -(transaction.age_ms or 0))))
+    found.sort(key=lambda transaction: (not transaction.is_hanging, -(transaction.age_ms or 0)))
+    return tuple(found), denied
 
 
 def _raise_if_unread(failures: Iterable[LogctlError]) -> None:
@@ -160,12 +162,18 @@ def _ends_of_blocked(cluster: Cluster, partitions: Wanted, deadline: Deadline) -
     }
 
 
-def _oldest_open(cluster: Cluster, ends: Mapping[TopicPartition, Range], deadline: Deadline) -> list[ProducerState]:
+def _oldest_open(
+    cluster: Cluster, ends: Mapping[TopicPartition, Range], deadline: Deadline
+) -> tuple[list[ProducerState], dict[str, LogctlError]]:
+    """Return the producer that blocks each partition, and the refusals by topic."""
     producers = producers_of(cluster, ends, deadline)
-    _raise_if_unread(producers.failures.values())
+    denied: dict[str, LogctlError] = {
+        topic: error for (topic, _), error in producers.failures.items() if isinstance(error, AccessDenied)
+    }
+    _raise_if_unread(error for (topic, _), error in producers.failures.items() if topic not in denied)
     newest_first = sorted(producers.states, key=lambda state: -state.start_offset)
     blocking = (state for state in newest_first if 0 <= state.start_offset < ends[state.place].end)
-    return sorted({state.place: state for state in blocking}.values())
+    return sorted({state.place: state for state in blocking}.values()), denied
 
 
 def _known(

@@ -139,7 +139,7 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     whole |= partition_counts(view)._asdict()
     whole["incidents"] = incidents.add(evidence, health["causes"], session.cluster)
     whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view).items()}
-    whole["moves"] = _moves(view)
+    whole["moves"] = [] if view.are_moves_denied else _moves(view)
     if (progress := view.move_progress) and progress.total_bytes:
         whole["moved_bytes"] = [progress.copied_bytes, progress.total_bytes]
     whole["listed_topics"] = sum(not (topic.internal or is_service_state(name)) for name, topic in view.topics.items())

@@ -23,7 +23,7 @@ from logctl.admin.health.causes.model import Cause, Remedy, brokers_text, cause,
 from logctl.admin.health.causes.settings import size_setting
 from logctl.admin.health.findings import HealthFinding
 from logctl.admin.listings.units import duration_text, rate_text
-from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 
@@ -128,8 +128,15 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
             f"missing permissions: {', '.join(sorted({finding.missing_right for finding in found}))}",
             hint="ask an administrator for the missing ACLs (`logctl acl grant`); "
             "until then the health checks that need them are skipped",
-            effects=[f"health check '{check}' needs {denied[0].missing_right}" for check, denied in checks.items()],
+            effects=[_needed_right(denied) for denied in checks.values()],
         )
+
+
+def _needed_right(denied: Sequence[HealthFinding]) -> str:
+    """Say which right a check needs, and for which topics if it has judged the others."""
+    topics = [finding.name for finding in denied if finding.subject.startswith("topic ")]
+    purpose = f" to judge {with_noun('topic', topics)}" if topics else ""
+    return f"health check '{denied[0].check}' needs {denied[0].missing_right}{purpose}"
 
 
 def unread_causes(evidence: Evidence, down: set[int]) -> Iterator[Cause]:
