@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.local import local_nodes
-from logctl.local.secured_folder import ADMIN, admin_properties, login_properties, make_private
+from logctl.local import local_nodes, start_options
+from logctl.local.secured_folder import ADMIN, admin_properties, is_secured, login_properties, make_private
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
@@ -74,6 +74,22 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
         return contexts.with_context(_with_logins(context, folder))._replace(current=contexts.current or name)
 
     update_contexts(saved)
+
+
+def required_context(folder: Path) -> str | None:
+    """Return the name of a context with the first user's login, if the folder's nodes admit no client without a login.
+    The current context comes first. Raises UsageError."""
+    if not is_secured(folder) or start_options.load(folder).settings.get("ssl.mode", "require") != "require":
+        return None
+    from logctl.admin.contexts.contexts import load
+
+    known, path = load(), admin_properties(folder).resolve()
+    names = [
+        name
+        for name, one in known.contexts.items()
+        if one.command_config and Path(one.command_config).resolve() == path
+    ]
+    return next((name for name in (known.current, folder.name, *names) if name in names), None)
 
 
 def add_service_logins(folder: Path) -> bool:

@@ -388,7 +388,7 @@ def _text_flag(flag: str, metavar: str, text: str) -> tuple[Any, None]:
 
 def target_of(common: dict[str, Any], data: Path | str | None = None) -> ClusterTarget:
     """Return the cluster that the flags name. A data folder stands for the nodes that run there, unless another flag
-    names a cluster."""
+    names a cluster. A secured folder is entered through its context, whose guard and rules then apply."""
     from pathlib import Path
 
     from logctl.admin.contexts.target import chosen_target
@@ -406,6 +406,7 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         target = target._replace(bootstrap=named.bootstrap, context=named.context)
     bootstrap = target.bootstrap
     if data is not None and not (bootstrap or target.context or target.command_config or target.properties):
+        from logctl.admin.nodes.secured_folder import required_context
         from logctl.local.known_folders import ports_of
         from logctl.local.local_nodes import addresses_in
 
@@ -416,6 +417,7 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         if not bootstrap:
             hint = "start a node with `logctl up`, or name a cluster with -b"
             raise UsageError(f"no broker runs in the data folder {data}", hint)
+        target = target._replace(context=required_context(Path(data).absolute()))
     return target.overriding(common.get("override_rules"))._replace(
         bootstrap=bootstrap,
         services={name: url for name in KINDS if (url := common.get(f"{name}_url"))},

@@ -45,6 +45,16 @@ def test_the_suggested_command_works_in_a_folder_whose_name_has_a_blank(logctl: 
     assert "created topic NAME" in logctl(*shlex.split(suggested)).err
 
 
+def test_a_secured_data_folder_is_entered_through_its_context(logctl: Logctl, tmp_path: Path) -> None:
+    data = str(tmp_path / "data")
+    logctl("up", "--secure", "--detach", "--data", data, "--port", "0")
+    restart = ("node", "restart", "--rolling", "--blocking", "--data", data)
+    logctl(*restart, "--dry-run")
+    logctl("context", "set", "data", "--guard", "read-only")
+    assert "read-only" in logctl(*restart, "-y", code=5).err
+    logctl("down", "--data", data)
+
+
 def test_a_folder_with_open_nodes_is_not_secured_afterwards(logctl: Logctl, tmp_path: Path) -> None:
     data = tmp_path / "data"
     logctl("node", "format", "--data", str(data))
