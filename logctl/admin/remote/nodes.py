@@ -122,6 +122,7 @@ class RemoteNodes:
         self._locks: dict[str, threading.Lock] = {}
         self._lock = threading.Lock()
         self._cancelled = threading.Event()
+        self._running: set[_Work] = set()
 
     def __enter__(self) -> Self:
         return self
@@ -140,6 +141,8 @@ class RemoteNodes:
     def cancel(self) -> None:
         """End what is running, for good. From any thread; the generators raise Cancelled."""
         self._cancelled.set()
+        for work in self._running.copy():  # a generator notices the event only while it is read
+            work.stop()
 
     # -- what can be done --------------------------------------------------------------------------------------------
 
@@ -270,6 +273,7 @@ class RemoteNodes:
     def _events(self, tasks: deque[tuple[str, _Task]], timeout_s: float) -> Generator[RemoteEvent, None, None]:
         work = _Work(self, tasks, timeout_s)
         left = len(tasks)
+        self._running.add(work)
         for _ in range(min(self._at_once, left)):
             threading.Thread(target=work.loop, name="logctl-remote", daemon=True).start()
         try:
@@ -290,6 +294,7 @@ class RemoteNodes:
                 yield event
         finally:
             work.stop()
+            self._running.discard(work)
 
     def _answer(self, purpose: str) -> str | LogctlError:
         """Each question is asked once; its answer holds for all hosts."""

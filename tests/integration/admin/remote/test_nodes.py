@@ -138,6 +138,15 @@ def test_a_cancelled_command_ends_on_the_host(nodes: RemoteNodes, tmp_path: Path
     wait_until(lambda: not alive(tmp_path / "pid"), "the end of the command", 10)
 
 
+def test_a_command_is_cancelled_while_nobody_reads_its_events(nodes: RemoteNodes, tmp_path: Path) -> None:
+    events = nodes.run(["one"], ["sh", "-c", f"echo $$ > {tmp_path}/pid; echo begun; exec sleep 60"])
+    next(events)
+    nodes.cancel()
+    wait_until(lambda: not alive(tmp_path / "pid"), "the end of the command", 10)
+    with pytest.raises(Cancelled):
+        next(events)
+
+
 def test_a_command_that_hangs_is_given_up(nodes: RemoteNodes) -> None:
     error = failure(nodes.run(["one"], ["sleep", "60"], timeout_s=0.3))
     assert isinstance(error, DeadlineExceeded)
