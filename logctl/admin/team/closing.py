@@ -26,7 +26,8 @@ def close_settled(session: Session, done: Plan, ended_id: str | None) -> None:
     """Close the settled work, and the plans that the change `done` has replaced. `ended_id`: the plan that the change
     has finished or undone. After a fault, a later change closes the settled work."""
     stays_open = any(action_facts(step.action).is_temporary for step in done.steps)
-    if session.cluster.is_read_only or not (ended_id or stays_open or table_of(session.cluster, OPEN_WORK).names()):
+    may_end_work = ended_id or stays_open or _restored(done)
+    if session.cluster.is_read_only or not (may_end_work or table_of(session.cluster, OPEN_WORK).names()):
         return  # the change has closed itself, and need not read the open work
     from logctl.admin.team.stopped_work import stopped_work
 
@@ -46,9 +47,19 @@ def close_settled(session: Session, done: Plan, ended_id: str | None) -> None:
 
 
 def supersedes(later: Plan, record: JournalledPlan) -> bool:
-    """Return whether the later plan has moved or cancelled one of a move's partitions."""
+    """Return whether the later plan has moved or cancelled one of a move's partitions, or has finished or given up
+    all that is left of a restore."""
+    restored = [resource._asdict() for resource in _restored(later)]
+    left = [step for number, step in enumerate(record.document["steps"]) if number not in record.done]
+    if left and all(any(resource in restored for resource in step["about"]) for step in left):
+        return True
     moved = {change.resource.name for change in later.changes if change.resource.kind in ("replicas", "move")}
     return any(change["kind"] == "replicas" and change["name"] in moved for change in record.document["changes"])
+
+
+def _restored(plan: Plan) -> list[Resource]:
+    """Return the records of the topics whose restore the plan ends."""
+    return [change.resource for change in plan.changes if change.resource.kind == "records"]
 
 
 class CloseArguments(TypedDict):

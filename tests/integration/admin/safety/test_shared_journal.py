@@ -315,3 +315,16 @@ def test_the_undo_of_a_colleagues_saved_deletion_names_the_restore(ann, bob, tmp
     assert advice(deletion, 9) == [command]
     bob(f"{command} --store {tmp_path} -y")
     assert ann.keys() == "b"
+
+
+def test_a_colleague_who_finishes_a_stopped_restore_closes_its_plan(ann, bob, session, tmp_path):
+    restore = f"backup restore --store {tmp_path} --topic {ann.topic} -y"
+    ann.write("a")
+    ann(f"backup create --store {tmp_path} --topic @")
+    ann("topic delete @ -y")
+    with patch("logctl.services.backup.admin.restore_run.move_groups", side_effect=Crash), pytest.raises(Crash):
+        ann(restore)
+    session.cluster.refresh(session.deadline, None)
+    wait_until(lambda: ann.plan_id in [work.work_id for work in abandoned_work(session)], "the lease to end")
+    bob(restore)
+    assert ann.plan_id not in [work.work_id for work in abandoned_work(session)]

@@ -9,6 +9,7 @@ from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.cluster_lock import only_restart_on, only_run_on
 from logctl.admin.journal.team_topics import JOURNAL_TOPIC, LEASE_PREFIX, STATE_TOPIC
+from logctl.admin.restoring.target import restored_resource
 from logctl.admin.team.closing import supersedes
 from logctl.admin.team.rights import team_acls
 from logctl.admin.team.sharing import parse_retention_ms
@@ -42,8 +43,20 @@ def test_the_journal_is_kept_for_at_least_an_hour():
     ],
 )
 def test_only_a_move_of_the_same_partition_replaces_a_move(earlier, later, name, expected):
-    record = SimpleNamespace(document={"changes": [{"kind": earlier, "name": "a:0"}]})
+    record = SimpleNamespace(document={"changes": [{"kind": earlier, "name": "a:0"}], "steps": []}, done=set())
     assert supersedes(Plan("", (Change(Resource(later, name), {}, {}),)), record) == expected
+
+
+@pytest.mark.parametrize(
+    ("restored", "done", "expected"),
+    [("ab", {2}, True), ("b", {0, 2}, True), ("b", {2}, False), ("ab", set(), False), ("", {0, 1, 2}, False)],
+)
+def test_a_restore_replaces_a_restore_if_it_leaves_no_step_open(restored, done, expected):
+    resources = restored_resource("a"), restored_resource("b"), Resource("acl", "a")
+    steps = [{"about": [resource._asdict()]} for resource in resources]
+    record = SimpleNamespace(document={"changes": [], "steps": steps}, done=done)
+    later = Plan("", tuple(Change(restored_resource(name), None, {}) for name in restored))
+    assert supersedes(later, record) == expected
 
 
 def test_a_cluster_has_one_run_and_one_restart_at_a_time(tmp_path):
