@@ -175,6 +175,8 @@ class Plugin(NamedTuple):
     """The module with the service's `ServiceMetrics` for `logctl metrics setup`."""
     deletion_backup: str = ""
     """The module with the `DeletionBackup`."""
+    restore_ends: str = ""
+    """The module with the `RestoreEnds`."""
 
 
 @cache

@@ -16,6 +16,7 @@ from logctl.admin.health.causes.hooks import BacklogFilter, GroupAdvice, HealthR
 from logctl.admin.health.causes.services import SERVICE_CHECKS
 from logctl.admin.playbooks.model import QueryReader
 from logctl.admin.plugins import declaration, declarations, group_prefixes, load_module, plugins
+from logctl.admin.restoring.unfinished import RestoreEnds
 from logctl.admin.state.hooks import StateFormat
 from logctl.services.exporter.admin.prometheus import ServiceMetrics
 from logctl.services.mirror.model import names as mirror_names
@@ -88,6 +89,7 @@ def test_each_module_that_a_service_names_has_its_declaration():
             (plugin.grant_check, GrantCheck),
             (plugin.metrics, ServiceMetrics),
             (plugin.deletion_backup, DeletionBackup),
+            (plugin.restore_ends, RestoreEnds),
             *((module, AddedConsequences) for module in plugin.consequences.values()),
             *((field.module, QueryReader) for field in plugin.query_fields),
         ]

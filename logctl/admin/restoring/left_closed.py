@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.configs.closing_marker import Marker, marker_of
+from logctl.admin.plugins import hooks
 from logctl.admin.restoring.denials import temporary_rules, visible_rules
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.restoring.unfinished import RestoreEntry, unfinished_restores
+from logctl.admin.restoring.unfinished import RestoreEnds, RestoreEntry, unfinished_restores
 from logctl.admin.topics.seals import closing_of
 from logctl.client.admin.configs import topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
@@ -62,7 +63,18 @@ def topics_left_closed(cluster: Cluster, topics: Mapping[str, Topic], deadline: 
     plans = cluster_plans(cluster)
     suspects = {name: topics[name] for name in names & topics.keys()}
     closed = _closed_topics(cluster, suspects, deadline)  # a plan may have ended meanwhile
-    return tuple(filter(None, (with_stopped_plan(topic, plans) for topic in closed if topic.name in names)))
+    stopped = filter(None, (with_stopped_plan(topic, plans) for topic in closed if topic.name in names))
+    return tuple(topic for topic in stopped if not _has_ended_elsewhere(topic, deadline))
+
+
+def _has_ended_elsewhere(topic: ClosedTopic, deadline: Deadline) -> bool:
+    """Return whether only an entry shows the restore, and the restore's store has a later end. Another machine's plan
+    may be forged, so it never names the store."""
+    entry, plan = topic.entry, topic.plan
+    if entry is None or plan is None or plan.is_foreign or topic.configs or topic.denied:
+        return False
+    services = hooks(lambda plugin: plugin.restore_ends, RestoreEnds)
+    return any(service.has_ended(plan.document, entry, deadline) for service in services)
 
 
 def with_stopped_plan(topic: ClosedTopic, records: Sequence[JournalledPlan]) -> ClosedTopic | None:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Final, NamedTuple
+from collections.abc import Callable, Mapping
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.journal.declarations import DeclarationStore
@@ -30,6 +30,13 @@ class RestoreEntry(NamedTuple):
     topic_id: str
     serial: int
     final_changes: Mapping[str, str | None]
+
+
+class RestoreEnds(NamedTuple):
+    """How a service finds out that another machine has ended a restore which this machine's entry still declares."""
+
+    has_ended: Callable[[Mapping[str, Any], RestoreEntry, Deadline], bool]
+    """Takes the document of this machine's plan that began the restore. Returns False if the answer is unknown."""
 
 
 RESTORE_ENTRIES: Final = DeclarationStore(

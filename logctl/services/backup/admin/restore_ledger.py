@@ -7,16 +7,22 @@ serial counts.
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from typing import Any, Final
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.restoring.interim import has_interim_settings
-from logctl.admin.restoring.unfinished import RESTORE_ENTRIES, RestoreEntry
-from logctl.client.deadline import now_ms
+from logctl.admin.restoring.unfinished import RESTORE_ENTRIES, RestoreEnds, RestoreEntry
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+from logctl.services.backup.admin.location import open_backups
 from logctl.services.backup.model.restore_events import RESTORES, RestoreEvent, events_folder, read_events, write_event
 from logctl.tier.store import ObjectStore
+
+_STORE_WAIT_S: Final = 3.0
 
 
 class RestoreLedger:
@@ -77,3 +83,24 @@ class RestoreLedger:
 
     def _folder(self, topic: Topic) -> str:
         return events_folder(self._cluster.cluster_id or "", topic.name, topic.id_text)
+
+
+def has_ended_in_store(plan: Mapping[str, Any], entry: RestoreEntry, deadline: Deadline) -> bool:
+    """Return whether the store of this plan's restore shows the end of the entry. A store's requests have no deadline,
+    and must not hold up health, so a thread makes them."""
+    folder, events = events_folder(plan["cluster_id"] or "", entry.name, entry.topic_id), []
+    store = next((step["arguments"]["store"] for step in plan["steps"] if "interim_configs" in step["arguments"]), None)
+    if store is None:
+        return False
+
+    def read() -> None:
+        with suppress(LogctlError):
+            events.extend(read_events(open_backups(store, None).objects, folder).get(folder, ()))
+
+    reader = threading.Thread(target=read, name="backup store", daemon=True)
+    reader.start()
+    reader.join(min(_STORE_WAIT_S, deadline.left_s / 2))
+    return max([RestoreEvent(entry.serial, is_end=False), *events]).is_end
+
+
+RESTORE_ENDS: Final = RestoreEnds(has_ended_in_store)

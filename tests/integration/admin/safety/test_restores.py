@@ -1,6 +1,7 @@
 """A restore never mixes, repeats or loses records, and a deletion in a context with a store saves them first."""
 
 from contextlib import closing
+from unittest.mock import patch
 
 import pytest
 from confluent_kafka import Consumer
@@ -9,7 +10,9 @@ from support.clients.librdkafka import SILENCE
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.restoring.denials import deny_only
+from logctl.admin.restoring.left_closed import topics_left_closed
 from logctl.admin.restoring.other_producers import OtherProducer, refuse_new_records
+from logctl.services.backup.admin import restore_run
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
 
@@ -92,6 +95,20 @@ def test_an_interrupted_restore_keeps_its_topic_closed_and_is_continued(logctl, 
     assert "flush.ms" not in logctl("state export --kind topics --topic @").out
     logctl(restore)
     assert (logctl.keys(), logctl.settings(), logctl.offsets()[0]) == ("abcd", OWN, 1)
+
+
+def test_a_restore_that_another_machine_has_finished_is_not_reported(logctl, restore, new_operator, monkeypatch):
+    def reported():
+        with open_session(ClusterTarget(logctl.bootstrap), 60) as session:
+            session.cluster.refresh(session.deadline, [logctl.topic])
+            return logctl.topic in [topic.name for topic in topics_left_closed(session.cluster, {}, session.deadline)]
+
+    monkeypatch.setenv("XDG_STATE_HOME", logctl._environment["XDG_STATE_HOME"])
+    with patch.object(restore_run, "move_groups", side_effect=Crash), pytest.raises(Crash):
+        logctl(restore)
+    assert reported()
+    new_operator()(restore)
+    assert not reported()
 
 
 def test_a_group_continues_at_its_record_when_the_offsets_shift(logctl, store):
