@@ -126,6 +126,17 @@ class LaggingGroup(TypedDict):
     partitions: Annotated[list[LaggingPartition], "the lag of each partition; empty with --summary"]
 
 
+class LagScope(OfCluster):
+    topics_may_be_hidden: Annotated[
+        bool | None,
+        "whether the user may not describe all topics; brokers omit the offsets of the others, so a total may be too "
+        "low; false with --topic; null: unknown",
+    ]
+
+
+HIDDEN_TOPICS_NOTE: Final = "the lag covers only the topics that this user may describe"
+
+
 def catch_up_text(item: Mapping[str, Any]) -> str:
     """Format the catch-up time of a group or a partition: '2 min', 'never', 'never (+48/s)'. Earlier recordings lack
     the newer fields."""
@@ -208,7 +219,7 @@ LAG = Listing(
         last_item_columns=(*EXPIRY_COLUMNS, plain("OLDEST-UNREAD-TIME", "oldest_unread_time")),
         plain_columns=lambda group: _OF_WINDOWS if any(map(figure_texts, group["partitions"])) else None,
     ),
-    OfCluster,
+    LagScope,
 )
 
 _OF_WINDOWS: Final[Sequence[Column]] = (

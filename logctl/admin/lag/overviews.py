@@ -17,7 +17,7 @@ from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
 from logctl.admin.groups.lag_reading import lag_of_groups
 from logctl.admin.groups.listing import group_headline, member_columns
 from logctl.admin.groups.whole_topics import with_whole_topics
-from logctl.admin.lag.listing import LAG, TOTAL_LAG_COLUMN, group_item, lag_clauses, verdict_text
+from logctl.admin.lag.listing import HIDDEN_TOPICS_NOTE, LAG, TOTAL_LAG_COLUMN, group_item, lag_clauses, verdict_text
 from logctl.admin.listings.columns import DETAIL, Column, count
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral
@@ -124,5 +124,5 @@ def _read_lags(
     more = f" (and {counted(len(new) - 1, 'more error')}, which `logctl group lag` lists)" if new[1:] else ""
     warnings = [f"warning: the lag is partly unknown: {new[0].message}{more}"] if new else []
     if hides_topics:
-        warnings.append("the lag covers only the topics that this user may describe")
+        warnings.append(HIDDEN_TOPICS_NOTE)
     return {lag.group.name: lag for lag in groups}, warnings

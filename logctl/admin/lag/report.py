@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 
+from logctl.admin.changes.hidden_topics import PROBE
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag_figures import AgePrecision, GroupLag
@@ -11,7 +13,7 @@ from logctl.admin.groups.offset_expiry import ExpiryReader
 from logctl.admin.journal.team_topics import discover_ahead
 from logctl.admin.lag.alerts import Alerts, worst_first
 from logctl.admin.lag.judge import LagLimits
-from logctl.admin.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
+from logctl.admin.lag.listing import HIDDEN_TOPICS_NOTE, LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.lag.model import JudgedGroup
 from logctl.admin.lag.monitor import LagMonitor
 from logctl.admin.lag.sampling import BRIEF_S, sample_for, sample_until_judged
@@ -19,8 +21,9 @@ from logctl.admin.lag.slow_brokers import BrokerWait
 from logctl.admin.lag.trend import TREND_S
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.wording import counted, join_names
+from logctl.client.admin.cluster import denied_topics
 from logctl.client.deadline import now_ms
-from logctl.client.reading import one_reading
+from logctl.client.reading import one_reading, together
 from logctl.client.routing import Cluster
 from logctl.common.collector import collector_paused
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
@@ -42,8 +45,10 @@ def lag_poller(
     trend_s = min(TREND_S, span_s / 2 if span_s else TREND_S, patience_s or TREND_S)
     monitor = LagMonitor(selection, LagLimits(patience_s, trend_s), topics=topics or None)
     expiry_reader, broker_wait = ExpiryReader(), BrokerWait()
+    hides_topics = False if topics else None
 
     def look(session: Session) -> View:
+        nonlocal hides_topics
         monitor.is_watcher = session.watched
         if shows_expiry := session.shows_details or not summary:
             monitor.read_meanwhile = expiry_reader.read_ahead
@@ -54,10 +59,15 @@ def lag_poller(
         if topics and not monitor.looks:
             _check_topics(session, topics)
         if span_s is not None and not monitor.looks:
+            hides_topics = _hides_topics(session, hides_topics)
             lags = sample_for(session, monitor, span_s, times)
         else:
             with collector_paused(), one_reading(session.cluster, unless=session.watched):
-                lags = monitor.look(session.cluster, session.deadline, times)
+                lags, hides_topics = together(
+                    session.cluster,
+                    lambda: monitor.look(session.cluster, session.deadline, times),
+                    lambda: _hides_topics(session, hides_topics),
+                )
         monitor.batch_jobs = batch_jobs(session.cluster, now_ms())
         if not session.watched and (limits.needs_samples or patience_s is not None):
             lags = sample_until_judged(session, monitor, lags, limits, times)
@@ -70,10 +80,18 @@ def lag_poller(
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
         shown = idle_groups(judged) if shows_expiry else ()
         expiries = expiry_reader.read(session.cluster, shown, session.deadline.at_least(session.timeout_s))
-        view = _lag_view(session, lags, items_of(judged, now_ms(), summary, expiries), limits, summary)
+        view = _lag_view(session, lags, items_of(judged, now_ms(), summary, expiries), limits, summary, hides_topics)
         return view._replace(empty=f"no listed group reads {' or '.join(topics)}") if topics else view
 
     return look
+
+
+def _hides_topics(session: Session, known: bool | None) -> bool | None:
+    """Return whether the user may describe only some topics, or None if no broker says. Asks only if not `known`."""
+    if known is None:
+        with suppress(LogctlError):
+            return bool(denied_topics(session.cluster, [PROBE], session.deadline))
+    return known
 
 
 def idle_groups(groups: Iterable[JudgedGroup]) -> Iterator[GroupLag]:
@@ -92,7 +110,12 @@ def _lacks_verdict(groups: Iterable[JudgedGroup]) -> bool:
 
 
 def _lag_view(
-    session: Session, lags: FoundGroups, items: Iterable[LaggingGroup], limits: Alerts, summary: bool
+    session: Session,
+    lags: FoundGroups,
+    items: Iterable[LaggingGroup],
+    limits: Alerts,
+    summary: bool,
+    hides_topics: bool | None,
 ) -> View:
     has_failed = False
     if summary or limits.wanted or session.watched:
@@ -105,7 +128,10 @@ def _lag_view(
         if not session.watched and (names := [group["name"] for group in uncertain if group["name"] not in errors]):
             count = counted(len(names), "group")
             session.front_end.warn(f"the filter leaves out {count} whose lag is partly unknown: {join_names(names)}")
-    view = LAG.view(items, lags.failures, cluster_id=lags.cluster_id)._replace(outcome="failed" if has_failed else "ok")
+    view = LAG.view(items, lags.failures, cluster_id=lags.cluster_id, topics_may_be_hidden=hides_topics)
+    view = view._replace(
+        outcome="failed" if has_failed else "ok", footnotes=[HIDDEN_TOPICS_NOTE] if hides_topics else []
+    )
     return view._replace(columns=SUMMARY, nested=None) if summary else view
 
 

@@ -1,5 +1,6 @@
 """The tables that differ on a terminal, and everyday command lines of other tools."""
 
+import json
 from contextlib import closing
 from functools import partial
 
@@ -125,8 +126,13 @@ def test_the_lag_of_a_user_with_hidden_topics_is_called_a_part(tmp_path):
         logctl = partial(run_in_process, bootstrap=node.address)
         make_groups(logctl, node.address, "shop")
         assert on_terminal(logctl, "group list").err == ""
+        assert json.loads(logctl("group", "lag", "-o", "json").out)["topics_may_be_hidden"] is False
         assert logctl("acl", "grant", "--principal", "User:ann", "--topic", "*", "--operation", "read", "-y").code == 0
         assert "only the topics that this user may describe" in on_terminal(logctl, "group list").err
+        assert "only the topics that this user may describe" in logctl("group", "lag", "--summary").err
+        answer = logctl("group", "lag", "-o", "json")
+        document = json.loads(answer.out)
+        assert (answer.code, document["complete"], document["topics_may_be_hidden"]) == (0, True, True)
 
 
 def test_a_setting_of_all_brokers_needs_no_common_default(logctl):
