@@ -88,7 +88,8 @@ class RestoreLedger:
 def has_ended_in_store(plan: Mapping[str, Any], entry: RestoreEntry, deadline: Deadline) -> bool:
     """Return whether the store of this plan's restore shows the end of the entry. A store's requests have no deadline,
     and must not hold up health, so a thread makes them."""
-    folder, events = events_folder(plan["cluster_id"] or "", entry.name, entry.topic_id), []
+    folder = events_folder(plan["cluster_id"] or "", entry.name, entry.topic_id)
+    events = [RestoreEvent(entry.serial, is_end=False)]
     store = next((step["arguments"]["store"] for step in plan["steps"] if "interim_configs" in step["arguments"]), None)
     if store is None:
         return False
@@ -100,7 +101,7 @@ def has_ended_in_store(plan: Mapping[str, Any], entry: RestoreEntry, deadline: D
     reader = threading.Thread(target=read, name="backup store", daemon=True)
     reader.start()
     reader.join(min(_STORE_WAIT_S, deadline.left_s / 2))
-    return max([RestoreEvent(entry.serial, is_end=False), *events]).is_end
+    return max(events).is_end
 
 
 RESTORE_ENDS: Final = RestoreEnds(has_ended_in_store)
