@@ -23,6 +23,7 @@ from typing import Final, TypeVar
 
 import pytest
 from hypothesis import HealthCheck, given, settings, strategies
+from hypothesis.internal.conjecture import providers
 
 # Without bytecode files, each worker and each process that a test starts would compile all its imports.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -31,6 +32,9 @@ sys.dont_write_bytecode = False
 pytest.register_assert_rewrite("support.fixtures", "support.shared")
 settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("repeatable")
+# Hypothesis would parse every imported module for constants to try. That takes seconds in a new checkout, and a test's
+# examples would depend on the tests that its worker has run before.
+providers.is_local_module_file = lambda path: False
 
 MEANT_TO_BE_SKIPPED: tuple[str, ...] = (
     "network namespaces need root",  # cables between nodes are cut everywhere, those of clients only here

@@ -1,7 +1,8 @@
-"""The order in which the workers of a run with several stages get their tests."""
+"""The order in which the workers of a run get their tests."""
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from xdist.scheduler import LoadGroupScheduling
@@ -24,3 +25,7 @@ class HalfForInterop(LoadGroupScheduling):
                 self.workqueue.move_to_end(group, last=False)
                 break
         super()._assign_work_unit(node)
+
+    def _pending_of(self, workload: dict[str, dict[str, bool]]) -> int:
+        """Count the unfinished tests, which are in a worker's last groups. xdist visits all groups after each test."""
+        return sum(takewhile(bool, (list(tests.values()).count(False) for tests in reversed(workload.values()))))

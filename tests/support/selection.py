@@ -90,9 +90,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> HalfForInterop | None:
-    if config.option.dist == "loadgroup" and len(_selected_stages(config)) > 1:
-        return HalfForInterop(config, log)
-    return None
+    return HalfForInterop(config, log) if config.option.dist == "loadgroup" else None
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
