@@ -2,7 +2,8 @@
 
 Metadata lists a new replica like a replica that has fallen out of sync. Such a replica is presumed to be new unless
 there is evidence of a fault: its broker is down, an earlier view had it as a settled replica, or, without an earlier
-view, the partition has too few replicas in sync. The check `under-replicated` reports the presumption as a gap.
+view, the partition has too few replicas in sync and the topic does not list the replica as a throttled follower. The
+check `under-replicated` reports the presumption as a gap.
 """
 
 from __future__ import annotations
@@ -22,22 +23,27 @@ def presumed_moves(view: ClusterView, earlier: ClusterView | None) -> dict[Topic
     return {
         (name, partition.number): PartitionReassignment(adding, adding, partition.replicas)
         for name, topic in view.topics.items()
-        for partition, new in _new_replicas(topic, view.min_isr.get(name, 0), earlier)
+        for partition, new in _new_replicas(topic, view, earlier)
         if (adding := tuple(broker for broker in new if broker in view.brokers))
     }
 
 
-def _new_replicas(topic: Topic, min_isr: int, earlier: ClusterView | None) -> Iterator[tuple[Partition, list[int]]]:
+def _new_replicas(
+    topic: Topic, view: ClusterView, earlier: ClusterView | None
+) -> Iterator[tuple[Partition, list[int]]]:
     """Yield the partitions that have a leader and lag, each with the lagging replicas that may be new."""
     lagging = [entry for entry in topic.partitions if entry.leader is not None and len(entry.isr) < len(entry.replicas)]
     if not lagging:
         return
-    settled, needed = _settled_before(topic, earlier), _needed_in_sync(topic, min_isr)
+    settled, needed = _settled_before(topic, earlier), _needed_in_sync(topic, view.min_isr.get(topic.name, 0))
+    throttled = set(view.throttled_followers.get(topic.name, "").replace(" ", "").split(","))
     for partition in lagging:
         if partition.number in settled:
             yield partition, missing(partition, settled[partition.number])
         elif len(partition.isr) >= needed:
             yield partition, missing(partition)
+        else:
+            yield partition, [broker for broker in missing(partition) if f"{partition.number}:{broker}" in throttled]
 
 
 def _settled_before(topic: Topic, earlier: ClusterView | None) -> dict[int, tuple[int, ...]]:

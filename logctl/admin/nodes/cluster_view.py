@@ -44,7 +44,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.journal.team_topics import TEAM_TOPICS, discover_in
-from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
+from logctl.admin.moves.throttles import NO_THROTTLES, REPLICAS, Throttles, replication_throttles
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
@@ -138,6 +138,8 @@ class ClusterView(NamedTuple):
     closed_topics: tuple[ClosedTopic, ...] = ()
     denied_min_isr: Mapping[str, LogctlError] = MappingProxyType({})
     denied_transactions: Mapping[str, LogctlError] = MappingProxyType({})
+    throttled_followers: Mapping[str, str] = MappingProxyType({})
+    """The setting follower.replication.throttled.replicas of the topics in `min_isr`."""
 
     def denied_topics(self, part: str) -> Mapping[str, LogctlError]:
         """Return the refusal of each topic that this part leaves out for want of a right."""
@@ -365,13 +367,14 @@ def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
     if not names:
         return view
     need(cluster, "DescribeConfigs", deadline)
-    described, refused = topic_configs(cluster, names, deadline, ["min.insync.replicas"])
+    described, refused = topic_configs(cluster, names, deadline, ["min.insync.replicas", REPLICAS[1]])
     for error in refused.values():
         if not isinstance(error, AccessDenied):
             raise error
-    values = {name: entry.value for name, entries in described.items() for entry in entries}
+    values = [(name, entry.name, entry.value) for name, entries in described.items() for entry in entries]
     return view._replace(
-        min_isr={name: int(value) for name, value in values.items() if value},
+        min_isr={name: int(value) for name, setting, value in values if value and setting == "min.insync.replicas"},
+        throttled_followers={name: value for name, setting, value in values if value and setting == REPLICAS[1]},
         denied_min_isr={name: error for name, error in refused.items() if name not in TEAM_TOPICS},
     )
 

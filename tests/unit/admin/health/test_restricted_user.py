@@ -45,7 +45,7 @@ def gaps(findings):
 
 
 def test_a_topic_with_unreadable_settings_is_a_gap_and_the_others_are_checked(monkeypatch):
-    answer = {"own": [SimpleNamespace(value="2")]}, {"other": DENIED}
+    answer = {"own": [SimpleNamespace(name="min.insync.replicas", value="2")]}, {"other": DENIED}
     monkeypatch.setattr(cluster_view, "need", Mock())
     monkeypatch.setattr(cluster_view, "topic_configs", lambda *_: answer)
     view = cluster_view._with_min_isr(Mock(), view_of(own="123/1", other="123/1"), Deadline(10))
@@ -98,3 +98,16 @@ def test_without_the_list_of_reassignments_a_warning_needs_evidence(monkeypatch,
         assert {report.verdict for report in (*earlier, last)} == {"healthy"}
         assert len(last.findings) == 1
         assert gaps(last.findings) == {("under-replicated", "topic own")}
+
+
+@pytest.mark.parametrize(
+    ("throttled", "is_fault"), [("0:2", False), ("1:3, 0:2", False), ("0:3,10:2", True), ("*", True), ("", True)]
+)
+def test_a_throttled_follower_counts_as_new_in_a_partition_without_a_spare_replica(monkeypatch, throttled, is_fault):
+    settings = {"min.insync.replicas": "2", "follower.replication.throttled.replicas": throttled}
+    entries = [SimpleNamespace(name=name, value=value) for name, value in settings.items()]
+    monkeypatch.setattr(cluster_view, "need", Mock())
+    monkeypatch.setattr(cluster_view, "topic_configs", lambda *_: ({"own": entries}, {}))
+    view = cluster_view._with_min_isr(Mock(), view_of(own="123/13")._replace(unseen=NO_MOVES), Deadline(10))
+    monkeypatch.setattr("logctl.admin.health.monitor.look", Mock(return_value=view))
+    assert HealthMonitor(CHECKS).look(Mock(), Deadline(10)).verdict == ("degraded" if is_fault else "healthy")
