@@ -103,6 +103,7 @@ def slow_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
             hint += (
                 ". Writes also wait for a follower, so moving leaders does not help. If the other brokers have enough "
                 f"replicas in sync, stop broker {broker}, repair or replace its disk, and only then start it again. "
+                "The stop can take minutes on that disk. "
                 "Meanwhile health cannot see the disk: it reports the broker as down, and its advice to start the "
                 "broker must wait for the repair"
             ) + (". To keep all replicas in sync instead, drain the broker" if can_drain else "")
