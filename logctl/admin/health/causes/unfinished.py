@@ -88,6 +88,8 @@ def abandoned_cause(work: StoppedWork) -> Cause:
     hint = "to finish the change, repeat its command: the journal keeps no password" if work.needs_password else ""
     if not work.record:
         hint = "for a playbook that `logctl playbook list` does not show, add --playbook FILE with your own copy"
+    elif work.is_only_listed:
+        hint = f"only the machine of {work.by} can resume or undo this change; on another machine, repeat its command"
     left = f", and has left {work.leftover}" if work.leftover else ""
     return cause(
         "change-abandoned",
@@ -95,6 +97,6 @@ def abandoned_cause(work: StoppedWork) -> Cause:
         f"change {work.work_id}",
         f"A {noun} of {work.by} is unfinished",
         f"{work.work_id} ({work.title}), begun at {work.at}, is no longer running{left}",
-        hint=f"only the machine of {work.by} can finish or undo this change" if work.is_only_listed else hint,
+        hint=hint,
         remedies=[*remedies, change_remedy("leave the cluster as it is", "audit close", work_id=work.work_id)],
     )
