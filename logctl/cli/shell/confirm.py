@@ -56,7 +56,8 @@ def approved(question: str, on: str) -> bool:
             f"approval is required, but there is no terminal: {question}",
             "add --approve, or run the command in a terminal to answer the approval prompt",
         )
-    return ask_line(f"{neutral(question)} [y/N]{_on(on)} ").lower() in ("y", "yes")
+    where = f" (on {on})" if on else ""
+    return ask_line(f"{neutral(question)}{where} [y/N] ").lower() in ("y", "yes")
 
 
 def check_allowed(session: Session, action: str, what: str, **arguments: str) -> None:
