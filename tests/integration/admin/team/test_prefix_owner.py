@@ -88,8 +88,8 @@ def site(request, tmp_path_factory):
         site = Site(node, folder)
         site.admin("topic create shop.orders other")
         site.admin("topic create shop.prices --config cleanup.policy=compact")
-        # A history adds a note on the topic once its records are no longer new.
-        site.admin("record produce shop.orders --timestamp 1m", stdin=b"a\nb\n")
+        # A history and health add notes once the records are no longer new, and older than the patience.
+        site.admin("record produce shop.orders --timestamp 10m", stdin=b"a\nb\n")
         site.admin("group reset shop.billing other --topic shop.orders --to-earliest -y")
         site.admin("user create shop --password env:PASSWORD")
         site.admin("acl grant --principal User:shop --operation all --topic shop. --group shop. --pattern prefixed -y")
@@ -117,6 +117,7 @@ def test_joining_a_team_changes_no_exit_code_and_no_selection(site):
         for results in (site.before, site.after)
     )
     assert after == before
+    assert "shop.billing" in before["cluster health"][1]
     assert {line: site.after[line].err for line in ALLOWED if site.after[line].code} == {}
 
 
