@@ -86,15 +86,17 @@ def observe_command(
 
 
 def _wait(observer: ClusterObserver, length_s: float | None) -> None:
-    """Until the time is over or nothing more can be written; says now and then how it goes."""
+    """Wait until the time is over and the first health check has ended, or until nothing more can be written. Prints
+    the progress."""
     began_s = time.monotonic()
     next_s = None
     while observer.recorder.failure is None:
         now_s = time.monotonic()
-        if length_s is not None and now_s - began_s >= length_s:
-            return
-        if observer.answered.is_set() and (next_s is None or now_s >= next_s):
-            note(observer.progress())
-            next_s = now_s + _REPORT_EVERY_S
+        if observer.answered.is_set():
+            if next_s is None or now_s >= next_s:
+                note(observer.progress())
+                next_s = now_s + _REPORT_EVERY_S
+            if length_s is not None and now_s - began_s >= length_s:
+                return
         observer.choose_items()
         time.sleep(_TURN_S)

@@ -71,7 +71,7 @@ def test_it_ends_by_itself_and_replaces_nothing(node, tmp_path: Path):
 
 
 def test_without_a_cluster_it_fails_with_the_reason(tmp_path: Path):
-    process = observe("--record", str(tmp_path / "recording"), "--for", "2s", "-b", "127.0.0.1:1")
+    process = observe("--record", str(tmp_path / "recording"), "--for", "1ms", "-b", "127.0.0.1:1")
     _, said = process.communicate(timeout=60)
     assert process.returncode == 7
     assert "no answer: " in said
