@@ -121,7 +121,6 @@ def test_another_cluster_than_expected_is_read_with_a_warning(run: Run, cluster:
 
 def test_another_cluster_than_expected_is_not_changed(run: Run, cluster: ScriptedCluster) -> None:
     keep(Context("a", cluster.bootstrap, cluster_id="other"))
-    cluster.answer("DescribeConfigs", lambda request, version: None)
     run("topic", "delete", "orders", "-C", "a", "-y", code=5)
     assert sum(broker.count("DeleteTopics") for broker in cluster.brokers.values()) == 0
 
