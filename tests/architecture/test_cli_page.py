@@ -6,6 +6,7 @@ import shlex
 from functools import cache
 
 import jsonschema
+import pytest
 
 from logctl.cli.completion.complete import TREE, locate
 from tools import completion_tree
@@ -25,11 +26,16 @@ def test_the_page_of_each_noun_is_current() -> None:
     assert {path.name: path.read_text(encoding="utf-8") for path in PAGES.iterdir()} == pages(), GENERATE
 
 
-def test_the_schemas_are_current_and_valid() -> None:
+def test_the_schemas_are_current() -> None:
     wanted = schemas()
     assert {path.name for path in SCHEMAS.iterdir()} == set(wanted), GENERATE
     for name, text in wanted.items():
         assert (SCHEMAS / name).read_text(encoding="utf-8") == text, GENERATE
+
+
+@pytest.mark.slow
+def test_the_schemas_are_valid() -> None:
+    for text in schemas().values():
         jsonschema.Draft202012Validator.check_schema(jsonschema.validators.json.loads(text))
 
 

@@ -66,6 +66,7 @@ def builders() -> dict[str, set[tuple[str, str]]]:
     return places
 
 
+@pytest.mark.slow
 def test_no_request_is_built_outside_the_client_and_the_engine() -> None:
     outside = {
         (api, path) for api, places in builders().items() for path, _ in places if not path.startswith("client/")

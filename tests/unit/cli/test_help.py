@@ -59,6 +59,7 @@ def test_a_nested_command_is_named_in_the_help_of_its_parent(word, parent, capsy
     assert word in listed_commands(text) or f"logctl {parent} {word} " in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("alias", "visible"), REPLACED.items())
 def test_a_replaced_command_is_hidden_and_names_the_visible_command(alias, visible, capsys):
     noun, verb = alias.split()

@@ -49,6 +49,7 @@ READS: dict[tuple[str, ...], tuple[str, str]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", READS, ids=" ".join)
 def test_names_are_escaped_on_a_terminal_and_complete_in_data(hostile: ScriptedCluster, words: tuple[str, ...]) -> None:
     done = {form: logctl(hostile.bootstrap, *words, "-o", form) for form in FORMS}
@@ -74,6 +75,7 @@ def test_documents_of_names_are_read_again(hostile: ScriptedCluster, words: tupl
 # -- names that operators type -----------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize(
     "words", [("topic", "describe"), ("group", "describe"), ("record", "consume"), ("config", "list", "--topic")]
@@ -200,6 +202,7 @@ def port_with_greeting(hello: bytes | None) -> Iterator[int]:
         listener.shutdown(socket.SHUT_RDWR)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sentence", HELLOS)
 @pytest.mark.parametrize("kind", COMMANDS)
 def test_every_kind_of_command_reports_another_protocol_on_the_port(kind: str, sentence: str) -> None:

@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -13,6 +14,7 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(VALUES, st.booleans())
 def test_the_text_equals_that_of_json_dumps(value, ensure_ascii):
     assert "".join(indented_pieces(value, ensure_ascii)) == json.dumps(value, indent=2, ensure_ascii=ensure_ascii)

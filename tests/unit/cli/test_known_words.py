@@ -38,6 +38,7 @@ def parse(calls: list[Any]) -> Parse:
     return parsed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("given", "meant"),
     [
@@ -122,6 +123,7 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
     assert parse(given) == parse(meant)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("given", "named"),
     [

@@ -91,6 +91,7 @@ ELSEWHERE = {
 every_listing = pytest.mark.parametrize("words", LISTINGS)
 
 
+@pytest.mark.slow
 @every_listing
 def test_no_field_is_missing_in_csv(words: str) -> None:
     listing, maker = LISTINGS[words], Maker()
@@ -108,6 +109,7 @@ def test_no_field_is_missing_in_csv(words: str) -> None:
     assert not {path for path in missing if path not in known and f".{path.split('.')[1]}" not in known}
 
 
+@pytest.mark.slow
 @every_listing
 def test_every_format_shows_every_item(words: str) -> None:
     """Those without rows too: an empty group, a healthy cluster."""
@@ -135,6 +137,7 @@ def _texts(item: Any) -> Iterator[str]:
         yield item
 
 
+@pytest.mark.slow
 @every_listing
 def test_a_terminal_of_80_columns_is_enough(words: str, monkeypatch: pytest.MonkeyPatch) -> None:
     listing = LISTINGS[words]

@@ -107,6 +107,7 @@ def check_column(listing, column, chance):
         assert values_of(RowFilter(term, [of_table.for_filter()]).select(rows)[0]) == expected, term
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", ALL)
 def test_sorts_and_filters_agree_with_the_json(words):
     listing, chance = ALL[words], random.Random(words)

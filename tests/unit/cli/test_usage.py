@@ -11,6 +11,7 @@ from support.ports import free_port
 NOWHERE = "127.0.0.1:1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "sentence", "hint"),
     [

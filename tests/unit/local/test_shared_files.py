@@ -3,11 +3,14 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from logctl.local.bundled.settings import new_layout
 from logctl.local.local_cluster import load_layout, save_layout
 from logctl.local.local_nodes import write_private
 
 
+@pytest.mark.slow
 def test_writers_of_the_same_file_do_not_disturb_each_other(tmp_path):
     layout, options = new_layout(tmp_path, 3, 0, "id"), tmp_path / "options.json"
 

@@ -89,6 +89,7 @@ def test_comments_and_the_place_of_a_definition_are_not_stored():
         parse("AVRO", "/*\n\n*/ x")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [100, 3000])
 def test_a_chain_of_later_definitions_that_is_too_deep_to_store_is_refused(count):
     with pytest.raises(InvalidSchema, match="nested"):
@@ -192,6 +193,7 @@ def test_resolution(writer, reader, expected):
     assert reasons(avro(reader), avro(writer)) == expected
 
 
+@pytest.mark.slow
 def test_a_type_used_twice_at_each_of_a_thousand_levels_is_compared_once():
     def doubling(leaf):
         levels = [record(f"T{level}", a=f"T{level - 1}", b=f"T{level - 1}") for level in range(1, 1000)]

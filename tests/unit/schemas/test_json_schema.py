@@ -40,6 +40,7 @@ def reasons(reader, writer):
     return [f"{found.kind} {found.path}" for found in incompatibilities("BACKWARD", reader, [(1, writer)])]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("document", "message"),
     [
@@ -332,6 +333,7 @@ def test_a_success_that_rests_on_a_failed_recursive_comparison_is_not_kept():
     assert found == ["TYPE_NARROWED #/properties/second/properties/b/properties/a/properties/leaf"]
 
 
+@pytest.mark.slow
 def test_a_definition_used_twice_at_each_of_300_levels_is_compared_once():
     def doubling(leaf):
         uses = [{"$ref": f"#/definitions/{level}"} for level in range(301)]
@@ -347,6 +349,7 @@ def test_a_pattern_that_backtracks_without_end_is_decided():
     assert reasons(schema({"patternProperties": {"^(a+)+$": NUMBER}}), writer) == []
 
 
+@pytest.mark.slow
 def test_a_long_choice_whose_branches_all_change_is_within_the_limit():
     old, new = (schema({"oneOf": [event(n, a=kind) for n in range(400)]}) for kind in (INTEGER, NUMBER))
     assert reasons(new, old) == []

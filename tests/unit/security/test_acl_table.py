@@ -16,6 +16,7 @@ def test_every_api_has_a_row() -> None:
     assert set(API) - KEYS == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", sorted(KEYS))
 def test_a_row_asks_only_for_what_its_resource_knows(key: int) -> None:
     rights = {right for alternative in need_of(key).any_of for right in alternative} - {DELETE_ANYTHING}

@@ -43,6 +43,7 @@ def in_transaction(offset: int, producer_id: int) -> bytes:
     return batch_at(offset, producer_id=producer_id, transactional=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_overlaps_and_unclean_elections_yield_the_log_of_the_last_leader(
     made: MadeTopic, seed: int, monkeypatch: pytest.MonkeyPatch

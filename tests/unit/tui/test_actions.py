@@ -37,6 +37,7 @@ MEANINGS = {
 """Letter -> the last part of the names of its actions: the words that the nouns have for the letter's one meaning."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("view", "action"), EVERY, ids=lambda one: getattr(one, "name", one) or "everywhere")
 def test_an_action_has_a_key_that_arrives_or_a_command(view, action):
     keys = set(filter(None, action.key.split("|")))

@@ -56,6 +56,7 @@ def test_a_short_peak_survives_the_span_of_a_day():
     assert texts(chart.lines(TimeWindow(86_400), (), 40, 5))[1].split()[0] == "500"
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.none() | st.floats(0, 1e12), max_size=30),
     st.sampled_from([RECORDS, PER_SECOND, BYTES_PER_SECOND]),
@@ -93,6 +94,7 @@ def test_own_reads_fill_the_gaps_of_the_past_and_continue_it():
     assert past.filled_with(own) == ([0, 10, 20, 30, 35, 45], [1, None, 3, 4, 5, 6])
 
 
+@pytest.mark.slow
 @given(st.lists(st.dictionaries(st.sampled_from("ab"), st.integers(0, 2)), min_size=1, max_size=40))
 def test_a_trend_gives_back_what_was_read(reads):
     trend = Trend(GROUP_LAG)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import socket
 
+import pytest
 from support.dashboard import dashboard
 
 
+@pytest.mark.slow
 def test_a_broker_that_never_answers_leaves_a_usable_screen():
     with socket.create_server(("127.0.0.1", 0)) as silent, dashboard(_address(silent), "topics") as dash:
         assert "reading" in dash.text()

@@ -90,6 +90,7 @@ def test_a_typed_secret_is_accepted_and_stays_out_of_the_command():
     assert command(opened, **values) == "config set ssl.key.password=prompt: --broker 1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", list(changes()), ids=lambda change: change.name)
 def test_no_form_drops_an_argument(change):
     for field in change.fields:

@@ -87,6 +87,7 @@ def test_the_menu_opens_on_an_action_that_applies_and_destroys_nothing(view, nam
     assert opened.first_choice(opened.entries()).action.name == first
 
 
+@pytest.mark.slow
 def test_the_cursor_leaves_an_entry_that_stops_applying_only_until_a_key_is_pressed():
     rows = [{"name": "a"}, {"name": "b"}]
 

@@ -163,6 +163,7 @@ def test_a_title_keeps_its_name_and_extent(title):
     assert "for at least 10 min" in text
 
 
+@pytest.mark.slow
 def test_problems_fit_their_lines_and_their_counts_add_up(monkeypatch):
     shared = {"remedies": [read_remedy("look closer", ["group", "members"])], "extent_text": "lag 4,452"}
     names = [f"{LONG_NAME[:-1]}{number}" for number in range(10)]
@@ -333,6 +334,7 @@ def test_only_a_whole_share_fills_a_bar():
     assert [bar_text(share, 4) for share in (0, 0.01, 0.99, 1)] == ["────", "━───", "━━━─", "━━━━"]
 
 
+@pytest.mark.slow
 @given(st.lists(st.text(max_size=40), max_size=4), st.integers(4, 50), st.integers(0, 12))
 def test_wrapped_text_fits_and_loses_nothing(texts, width, indent):
     line = [(text, "") for text in texts]
@@ -354,6 +356,7 @@ def test_enter_starts_the_step_that_the_row_shows(store):
     assert view.columns()[-1].text(incident | {"remedies": remedies[:2]}).endswith("the reason")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_same_row", [False, True])
 def test_enter_does_not_start_the_remedy_that_took_the_place_of_another(monkeypatch, is_same_row):
     def health(*causes):

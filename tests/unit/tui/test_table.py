@@ -30,6 +30,7 @@ def item(name, state="ok", lag=0, size=0):
 ITEMS = [item("pay", "empty", 5, 3 << 20), item("orders", lag=2000), item("Payments-test", lag=None, size=100)]
 
 
+@pytest.mark.slow
 @given(st.text(max_size=30), st.integers(1, 40), st.booleans())
 def test_a_cell_fills_its_width(text, width, number):
     assert cell_len(aligned(neutral(text), width, number)) == width
@@ -47,6 +48,7 @@ def test_a_name_gets_its_room_before_a_spare_column():
     assert ([column.title for column in kept], widths[0]) == (["NAME", "LAG", "SIZE"], 48)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_distinct_names_give_distinct_cells(seed):
     chance = random.Random(seed)

@@ -41,6 +41,7 @@ def luminance(colour):
     return 0.2126 * red + 0.7152 * green + 0.0722 * blue + 0.05
 
 
+@pytest.mark.slow
 def test_highlights_are_readable_in_each_theme_and_a_selected_trend_is_within_the_bar():
     def highlights(theme):
         dash._on_loop(lambda: setattr(dash.app, "theme", theme))

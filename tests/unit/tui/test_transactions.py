@@ -69,6 +69,7 @@ def cluster():
         yield scripted
 
 
+@pytest.mark.slow
 def test_open_and_hanging_transactions_are_ended_in_their_own_way(cluster):
     Coordinated(cluster)
     with dashboard(cluster.bootstrap, "transactions", size=(80, 24)) as dash:

@@ -35,6 +35,7 @@ def test_levels_are_the_codecs_own(name: str) -> None:
     assert bytes(decompress(compression.IDS[name], thorough)) == text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PACKING)
 def test_a_decompression_bomb_is_refused_within_the_limit(name: str) -> None:
     bomb = compress(name, bytes(64 << 20))
@@ -54,6 +55,7 @@ def test_exactly_the_limit_is_allowed(name: str) -> None:
         decompress(compression.IDS[name], packed, 299_999)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PACKING)
 @given(data=st.data())
 @settings(max_examples=60, deadline=None)

@@ -29,6 +29,7 @@ def framed(*bodies: bytes) -> bytes:
     return b"".join(struct.pack(">i", len(body)) + body for body in bodies)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_frames_do_not_depend_on_how_the_stream_is_split(seed: int) -> None:
     chance = Random(seed)

@@ -30,6 +30,7 @@ def outcome(read: Callable[[bytearray], Iterable[Record]], batch: bytearray) -> 
         return f"{type(error).__name__}: {error}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "batches", "largest_bytes"), [(4, 100, 8192), (70, 10, 8191), (8200, 1, 0)])
 def test_a_valid_batch_is_decoded_in_one_pass(
     count: int, batches: int, largest_bytes: int, monkeypatch: pytest.MonkeyPatch
@@ -44,6 +45,7 @@ def test_a_valid_batch_is_decoded_in_one_pass(
         assert read_records(batch) == list(iter_records(batch)) == expected, seed
 
 
+@pytest.mark.slow
 def test_a_changed_batch_gives_the_same_records_or_the_same_error() -> None:
     refused = 0
     for seed in range(1500):

@@ -13,6 +13,8 @@ import pytest
 from support.lag_stories.player import Player
 from support.lag_stories.recording import Recording
 
+pytestmark = pytest.mark.slow
+
 PARTITIONS, POISONED = 6, 3
 FAULT_S, RUN_S, RESTART_S, DURATION_S = 120, 47, 10, 1000
 NAMED_FROM_S = FAULT_S + 4 * RUN_S

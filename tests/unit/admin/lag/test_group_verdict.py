@@ -197,6 +197,7 @@ def test_rates_and_the_time_to_catch_up() -> None:
     assert judge(window(1, (5, 10)), READ).commit_rate is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every_s", [1.0, 3.0, 5.0, 15.0])
 @pytest.mark.parametrize("phase_s", range(0, 60, 19))
 @pytest.mark.parametrize("interval_s", [None, 60.0])
@@ -239,6 +240,7 @@ def test_the_patience_is_the_operators() -> None:
 _OFFSETS = st.one_of(st.none(), st.integers(0, 100))
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.floats(0.01, 100), _OFFSETS, _OFFSETS), min_size=1, max_size=12), st.booleans())
 def test_no_window_is_beyond_judgement(steps: list[tuple[float, int | None, int | None]], read: bool) -> None:
     at_s = 0.0

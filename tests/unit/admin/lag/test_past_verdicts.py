@@ -13,6 +13,8 @@ from support.ordinary_site.simulated.watcher import Watcher
 
 from logctl.admin.timeline.group_log import LoggedCommit
 
+pytestmark = pytest.mark.slow
+
 NEED_SAMPLES = {"open_transaction", "share_group_gives_up"}
 """These have a transaction that the simulation does not describe, or no commits."""
 SICK_AT_ONCE = [story for story in (*SICK, *UNUSUAL) if story.play.__name__ not in NEED_SAMPLES]

@@ -15,6 +15,8 @@ from support.ordinary_site.recorded import record as site
 from support.ordinary_site.simulated.application import GROUP
 from support.ordinary_site.stories import HEALTHY, STORIES
 
+pytestmark = pytest.mark.slow
+
 IN_TIME_S = 120
 COMMAND_EVERY_S = 57
 """Nearly a minute, so that the commands meet each phase of the applications' cycles."""

@@ -52,6 +52,7 @@ def counting(offset, deliveries, redeliveries):
     return ReportedWindow(offset, offset, 100, deliveries=deliveries, redeliveries=redeliveries)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every_s", [1, 5, 50])
 @pytest.mark.parametrize(
     ("look", "word"),
@@ -149,6 +150,7 @@ def test_three_seconds_show_a_window_that_several_records_hold():
     assert item_after(lambda s: queue(7, 196, 300, held(3)), span_s=3, every_s=1)["diagnosis"] == "window-full"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_a_group_that_finishes_its_jobs_in_any_order_within_seconds_is_always_ok(seed):
     chance, window, done_s = random.Random(seed), LagModel(), []

@@ -7,6 +7,8 @@ from support.ordinary_site.simulated.application import JAVA
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steadily_slower
 from support.ordinary_site.simulated.watcher import Watcher
 
+pytestmark = pytest.mark.slow
+
 
 def false_warning(play, seed):
     watcher = Watcher(play, seed)
@@ -48,7 +50,6 @@ def test_a_sick_application_is_named_with_its_cause(story):
     assert missed_fault(story, 0) is None
 
 
-@pytest.mark.slow
 def test_a_thousand_seeds():
     checks = [*((false_warning, play) for play in HEALTHY), *((missed_fault, story) for story in SICK)]
     turns = (checks[seed % len(checks)] for seed in range(1000))

@@ -270,6 +270,7 @@ def test_protobuf_indexes_must_select_a_message(protobuf, indexes):
         protobuf.decode(indexes)
 
 
+@pytest.mark.slow
 def test_damaged_data_is_refused_or_can_be_written_again(protobuf):
     wide = MONEY | {"precision": 99}  # digits beyond the precision are read, but not written
     schema = record("R", a=TWINS, b=["null", wide, MILLIS, "float"], c={"type": "map", "values": ["string", "bytes"]})

@@ -156,6 +156,7 @@ names = st.text(st.characters(exclude_categories=["Cs"]), max_size=5)
 headers = st.lists(st.tuples(names, some_bytes), max_size=3).map(tuple)
 
 
+@pytest.mark.slow
 @given(key=some_bytes, value=some_bytes, headers=headers, timestamp=st.integers(0, 2**62), partition=st.integers(0, 99))
 def test_what_consume_writes_as_json_produce_reads_back(key, value, headers, timestamp, partition) -> None:  # type: ignore[no-untyped-def]
     line = as_json("topic", partition, Record(0, timestamp, key, value, headers))

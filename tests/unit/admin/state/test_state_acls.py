@@ -66,6 +66,7 @@ def test_too_many_acls_are_refused_before_any_entry_is_expanded(tmp_path, monkey
         files.read_acls(str(tmp_path / "a.yaml"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(25))
 def test_a_folded_export_declares_exactly_the_same_acls(seed):
     chance = random.Random(seed)
@@ -113,6 +114,7 @@ def findings(patterns, resources):
         return error.message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["topics", "acls"])
 def test_the_index_of_scopes_agrees_with_trying_every_pattern(kind):
     chance, parts = random.Random(1), ["a", "b", "ab", ".", ".*", "*", "*", "?", "[ab]", "[!a]", "[", "]", "|"]

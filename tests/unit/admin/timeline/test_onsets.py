@@ -24,6 +24,7 @@ def history(seed, writes=lambda at_s: 100, capacity=lambda at_s: 200, commit_s=5
     return past._replace(commit_interval_ms=commit_s * 1000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("incident", "reason"),
     [
@@ -43,6 +44,7 @@ def test_the_onset_has_its_time_and_its_reason(incident, reason):
         assert ", and" not in onset.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "group",
     [{}, {"commit_s": 60}, {"writes": lambda at_s: 0}, {"capacity": lambda at_s: 50}],

@@ -20,6 +20,7 @@ def documents(texts):
     return st.recursive(scalars, lambda inner: st.lists(inner) | st.dictionaries(scalars, inner), max_leaves=12)
 
 
+@pytest.mark.slow
 @given(documents(ASCII) | documents(ODD))
 @example({"": 1})
 @example({"k" * 125: 1})

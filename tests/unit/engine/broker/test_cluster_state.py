@@ -109,6 +109,7 @@ def test_a_broker_that_is_alive_is_not_forgotten(node: Assembled) -> None:
     assert node.ask(UnregisterBrokerRequest(broker_id=7), 0).error_code == errors.BROKER_ID_NOT_REGISTERED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("filters", "code"),
     [

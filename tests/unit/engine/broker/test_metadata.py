@@ -32,6 +32,7 @@ def named(*names: str, **how: Any) -> MetadataRequest:
     return MetadataRequest(topics=[MetadataRequestTopic(name=name) for name in names], **how)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", ALL_VERSIONS)
 def test_the_cluster_and_a_topic_in_every_version(node: Assembled, version: int) -> None:
     topic_id = create(node, "orders", 3)
@@ -51,6 +52,7 @@ def test_the_cluster_and_a_topic_in_every_version(node: Assembled, version: int)
         assert partition.offline_replicas == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", ALL_VERSIONS)
 def test_all_topics_and_no_topics(node: Assembled, version: int) -> None:
     """All is an empty list in version 0 and null later; later an empty list means none."""

@@ -16,6 +16,7 @@ def outcome(read, *arguments):
     return None if found is None or found.file is None else (found.file.path, found.position, found.length)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_reads_agree_across_rolls_trims_and_truncations(tmp_path, seed):
     rng, room = random.Random(seed), InMemoryBroker(tmp_path)

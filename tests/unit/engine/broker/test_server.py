@@ -115,6 +115,7 @@ def test_a_request_may_arrive_byte_by_byte(live: LiveServer) -> None:
     assert produce_result(client.receive()[1]).error_code == errors.NONE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [10, 60_000, 70_000, 200_000, MIB, 5 * MIB])
 def test_requests_of_any_size_arrive_in_pieces_of_any_size(live: LiveServer, size: int) -> None:
     live.create("large", max_message_bytes=str(16 * MIB))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.fakes.controller import Cluster, new_topic, numbered_id, registration
@@ -142,6 +143,7 @@ def again(image: Image) -> Image:
     return apply(Image(), records)
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(
     happens=st.lists(events, max_size=25),

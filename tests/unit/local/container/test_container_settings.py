@@ -410,6 +410,7 @@ def test_only_the_bootstrap_server_itself_becomes_the_first_voter(tmp_path: Path
     assert (tmp_path / "tmp/kafka-logs/__cluster_metadata-0").exists() == founds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", [["1"], ["--config", "a"], ["--detach"], ["--data", "a"], ["--engine", "apache"]])
 def test_from_env_excludes_other_ways_to_start(tmp_path: Path, words: list[str]) -> None:
     result = run_command(

@@ -14,6 +14,8 @@ from logctl.services.backup.model.store import BackupStore, data_key, index_key,
 from logctl.tier.store import ObjectMissing, StoredObject
 from logctl.wire.checksum import crc32c
 
+pytestmark = pytest.mark.slow
+
 TOPICS = "abc"
 
 

@@ -90,6 +90,7 @@ def random_log(random: Random, batch_count: int) -> list[bytearray]:
     return batches
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_any_log_is_copied_as_a_consumer_decodes_it(seed: int) -> None:
     random = Random(seed)

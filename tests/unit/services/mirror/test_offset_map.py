@@ -104,6 +104,7 @@ def play(chance, stored):
     return log_start
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(25))
 def test_lookups_agree_with_a_dictionary(small_chunks, seed):
     chance, stored = random.Random(seed), Stored()
@@ -164,6 +165,7 @@ def test_resuming_begins_a_new_generation(changes, expected):
     assert (stored.find(3), stored.load().tree.generation) == (expected, 1)
 
 
+@pytest.mark.slow
 def test_a_long_history_keeps_the_position_small_and_lookups_short():
     stored, largest = Stored(), 0
     for _ in range(700):

@@ -181,6 +181,7 @@ def random_log(dice, records):
     return MemoryLog(entries, batch_records=dice.choice([1, 4, 4, 50]))
 
 
+@pytest.mark.slow
 def test_a_correct_copy_is_equal_under_any_retention_and_compaction(monkeypatch):
     monkeypatch.setattr("logctl.services.mirror.admin.verify.keys._PENDING_ROWS", 3)
     for seed in range(300):

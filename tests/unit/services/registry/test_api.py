@@ -270,6 +270,7 @@ REFUSALS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("line", "body", "code"), REFUSALS, ids=lambda value: ascii(value)[:50])
 def test_refusals_have_confluents_codes(filled: RegistryClient, line: str, body: object, code: int) -> None:
     reply = filled.send(*line.split(), body)

@@ -181,6 +181,7 @@ def test_an_adhoc_query_has_the_columns_of_duckdb_and_reads_only_the_used_fields
     assert "name" not in translated.definitions[0].lower()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "named"),
     [

@@ -73,6 +73,7 @@ def outcome(read, data: bytes):
         return str(error)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_valid_and_damaged_data_reads_as_with_the_codec(seed):
     chance = random.Random(seed)

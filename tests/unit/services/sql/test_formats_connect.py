@@ -110,6 +110,7 @@ def test_a_key_keeps_its_value_and_has_the_doubles_of_a_cast(database):
         assert json.loads(with_java_escapes(json.dumps(text, ensure_ascii=False).encode())) == text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("data_format", "payload", "parts"),
     [

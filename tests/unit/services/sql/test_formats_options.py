@@ -135,6 +135,7 @@ def test_a_result_inherits_the_delimiter_but_not_the_wrapping():
     assert as_json.sink.value_options.delimiter is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delimiter", ["|", "TAB", "SPACE", ".", "\\", "^", "]", "é", "''"])
 def test_delimited_rows_come_back_with_any_delimiter(database, delimiter):
     relation = stream("a STRING, b DOUBLE, c STRING", f"VALUE_FORMAT='DELIMITED', VALUE_DELIMITER='{delimiter}'")

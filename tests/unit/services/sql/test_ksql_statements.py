@@ -209,6 +209,7 @@ def test_values_take_the_types_of_their_columns():
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "named"),
     [

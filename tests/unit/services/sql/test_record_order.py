@@ -23,6 +23,7 @@ def chunk_of(partition: int, offsets: range, values: list[bytes | None]) -> Reco
     return RecordChunk(np.full(len(offsets), partition, np.int32), numbers, numbers, column, column)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_each_step_gets_the_next_records_of_one_order_whatever_the_fetches(seed: int) -> None:
     rng = random.Random(seed)

@@ -49,6 +49,7 @@ def test_failing_element_fails_only_its_row(tmp_path):
     assert (query.rows(cart(owner="1,x,3")), query.last.failed_rows) == ([(1,), (None,), (3,)], 1)
 
 
+@pytest.mark.slow
 def test_long_array_is_not_copied_for_each_element(tmp_path):
     plan = plan_of_text("SELECT EXPLODE(numbers), ARRAY_LENGTH(numbers), numbers[2] FROM carts EMIT CHANGES", [CARTS])
     query = SteppedQuery(plan, tmp_path)

@@ -54,6 +54,7 @@ def evidence(now_s, in_sync=4, **more):
     return Evidence(view, [], now_s * 1000, **more)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(25))
 def test_any_rounds_keep_the_promises(seed):
     chance, incidents, now_ms = random.Random(seed), [], 0

@@ -13,6 +13,8 @@ from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.cluster_view import _unchanged_moves, _with_throttle_owner
 from logctl.client.routing import PartitionReassignment
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(20)
 PLACE = "orders", 0
 

@@ -125,6 +125,7 @@ def test_a_restarted_watch_gets_time_to_find_a_problem_again():
     assert watch(6) + watch(9, STOPPED) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_any_rounds_restarts_and_failed_deliveries_keep_the_promises(seed):
     chance, state, now_ms = random.Random(seed), WatchState(), NOW_MS

@@ -94,6 +94,7 @@ def test_no_wave_exceeds_a_disk_or_a_limit(cluster, room, per_broker, at_once):
             free[broker] += sum(move.size_bytes for move in wave if broker in move.removing)
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.permutations([1, 2, 3]), st.integers(1, 2), st.integers(1, 40)), min_size=3, max_size=6))
 def test_a_small_cluster_gets_the_exhaustive_optimum(drawn):
     partitions = [PlacedPartition((f"t{at}", 0), tuple(ids[:rf]), size) for at, (ids, rf, size) in enumerate(drawn)]

@@ -10,6 +10,8 @@ from logctl.admin.moves.balance.evenness import gaps_of
 from logctl.admin.moves.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.moves.balance.planner import balance
 
+pytestmark = pytest.mark.slow
+
 TWO, THREE = dict.fromkeys((1, 2)), dict.fromkeys((1, 2, 3))
 EVERYTHING = {"by": "bytes", "then_by": "rate", "leaders": True}
 seeded = pytest.mark.parametrize("seed", range(4))

@@ -93,6 +93,7 @@ class Committer:
         return self.node.broker.groups.coordinator("g")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", range(2, 11))
 def test_the_second_commit_is_known_and_answered_alike(tmp_path: Path, version: int) -> None:
     client = Committer(tmp_path, version)

@@ -146,6 +146,7 @@ class TestWithoutACoordinator:
         69: ConsumerGroupDescribeRequest(["g"]),
     }
 
+    @pytest.mark.slow
     @pytest.mark.parametrize(("key", "version"), [(key, v) for key in bodies for v in every_version(key)])
     def test_it_says_so(self, tmp_path: Path, key: int, version: int):
         node = GroupNode(tmp_path, ready=False)
@@ -493,6 +494,7 @@ class TestHousekeeping:
         assert name(node.say(HeartbeatRequest("g", 1, who), 4).error_code) == "UNKNOWN_MEMBER_ID"
         assert node.say(ListGroupsRequest(["Empty"]), 5).groups[0].group_id == "g"
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("has_room", [True, False])
     def test_a_log_that_has_grown_is_compacted_except_for_recent_commits(self, node: GroupNode, has_room: bool):
         if not has_room:

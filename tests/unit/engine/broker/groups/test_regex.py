@@ -70,6 +70,7 @@ def test_a_broker_without_re2_names_the_package(monkeypatch):
         matches("a", "a")
 
 
+@pytest.mark.slow
 def test_no_pattern_makes_the_coordinator_slow():
     assert not matches("(a+)+(a|a)*b?(.*.*.*)*x", "a" * 249)
     assert matches("((a?){50}){20}", "a" * 249)
@@ -94,6 +95,7 @@ atoms = st.sampled_from(["a", "b", ".", "[ab]", "[^a]", r"\w", "(a|bc)", "(?:ab)
 patterns = st.lists(st.tuples(atoms, st.sampled_from(["", "*", "+", "?", "{1,2}"])).map("".join)).map("".join)
 
 
+@pytest.mark.slow
 @given(patterns, st.text("abc-", max_size=6))
 def test_it_agrees_with_pythons_own_where_both_understand(pattern, name):
     assert matches(pattern, name) == bool(re.fullmatch(pattern, name))

@@ -296,6 +296,7 @@ def test_offsets_may_come_before_the_records_of_their_group(stage):
     assert (stage.say("a", 2).member_epoch, stage.committed()) == (2, {"t": {0: 5}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_compaction_during_the_load_changes_nothing(stage, seed):
     """KAFKA-19862 and KAFKA-21117: the loader reads the start of the log as it was written, and the rest compacted. It
