@@ -29,11 +29,11 @@ from __future__ import annotations
 import json
 import os
 import re
-import secrets
 import time
 import zlib
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
+from itertools import count
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
@@ -54,6 +54,7 @@ from logctl.common.system.users import machine_name, user_name
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
+_TICKS_PER_S: Final = 32**3
 _LOCK_PATIENCE_S: Final = 2.0
 
 
@@ -179,7 +180,7 @@ class Journal:
     def new_id(self) -> tuple[str, int]:
         """Allocate a plan id, and return the id with the descriptor of its lock. Ids sort by time."""
         while True:
-            plan_id = _encoded(int(time.time()), 7) + _encoded(secrets.randbelow(32**3), 3)
+            plan_id = _encoded(_next_tick(), 10)
             try:
                 return plan_id, self._hold(plan_id, os.O_EXCL)
             except FileExistsError:
@@ -324,6 +325,13 @@ def _error_entry(error: LogctlError) -> dict[str, Any]:
 def entry_time() -> str:
     """Return the current time in the format of journal entries."""
     return datetime.fromtimestamp(time.time(), UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def _next_tick() -> int:
+    """Return the clock's next tick. Because of that wait, no earlier plan of this machine has the tick as its id."""
+    ticks = (time.time_ns() * _TICKS_PER_S // 10**9 for _ in count())
+    present = next(ticks)
+    return next(tick for tick in ticks if tick != present)
 
 
 def _encoded(number: int, width: int) -> str:

@@ -202,3 +202,23 @@ def test_a_finished_change_hides_no_interrupted_operation_that_lasts_long(action
     finished = JournalledPlan("b", {"plan": {"cluster_id": "shop", "steps": [{"action": "process.start"}]}})
     finished.outcome = "done"
     assert History((interrupted, finished), 0).to_resume("last").plan_id == resumed
+
+
+def test_plans_that_follow_each_other_within_a_second_get_ascending_ids(tmp_path: Path) -> None:
+    journals, ids = [Journal(tmp_path / "ann"), Journal(tmp_path / "bob")], []
+    for journal_of_operator in journals * 100:
+        plan_id, lock = journal_of_operator.new_id()
+        journal_of_operator.release(plan_id, lock, whole=True)
+        ids.append(plan_id)
+    assert ids == sorted(set(ids))
+
+
+def test_ids_differ_on_a_clock_with_coarse_steps(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
+    readings = (1_800_000_000 * 10**9 + count // 50 * 15_625_000 for count in range(1000))
+    monkeypatch.setattr("time.time_ns", lambda: next(readings))
+    ids = []
+    for _ in range(3):
+        plan_id, lock = journal.new_id()
+        journal.release(plan_id, lock, whole=True)
+        ids.append(plan_id)
+    assert ids == ["1nmkmg00g0", "1nmkmg0100", "1nmkmg01g0"]
