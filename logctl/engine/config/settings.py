@@ -11,6 +11,7 @@ The same holds behind the prefix of a listener. A protection that the node canno
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
 from typing import Final
 
 from logctl.common import metrics_listener
@@ -318,16 +319,21 @@ class Settings:
 
     def described(self) -> Iterator[BrokerSettingDescription]:
         """Every setting worth showing, as DescribeConfigs shows it."""
-        for name, one in catalogue.broker_settings().items():
-            given = self.given.get(name)
-            if given or not one.internal:
-                yield _described(name, one, given, acted_on=one.acted_on)
+        yield from self._described_catalogue
         for name in sorted({*self._of_listeners, *self._dynamic_of_listeners}):
             prefixed = PrefixedName.of(name)
             if prefixed.setting is not None:
                 described = _described(name, prefixed.setting, self._of_listeners.get(name), acted_on=prefixed.acted_on)
                 yield described._replace(default=None)
         yield from described_authorizer(self.of_authorizer)
+
+    @cached_property
+    def _described_catalogue(self) -> list[BrokerSettingDescription]:
+        return [
+            _described(name, one, self.given.get(name), acted_on=one.acted_on)
+            for name, one in catalogue.broker_settings().items()
+            if name in self.given or not one.internal
+        ]
 
     def _addresses(self, name: str) -> list[ListenerAddress]:
         protocols = self._protocols()

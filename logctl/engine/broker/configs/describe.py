@@ -7,13 +7,14 @@ the default. A broker has the same layers without the first, a group its own and
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.log_levels import LOGGERS
 from logctl.engine.controller import group_configs, metrics_configs
 from logctl.engine.controller.config_types import ConfigDefinition, ConfigSource, ConfigType, normal
 from logctl.engine.controller.config_types import ConfigSynonym as Layer
-from logctl.engine.controller.image import Image, ResourceType
+from logctl.engine.controller.image import ResourceType
 from logctl.engine.controller.names import check_topic_name
 from logctl.engine.controller.topic_configs import Layers, TopicConfigReader
 from logctl.wire import errors
@@ -53,7 +54,7 @@ class Shown(NamedTuple):
     @property
     def value(self) -> str | None:
         """What holds, in the one spelling of its type. None for secrets."""
-        text = None if self.sensitive or self.holds is None else self.holds.value
+        text = None if self.sensitive or (holds := self.holds) is None else holds.value
         return normal(ConfigType(self.type_code), text) if text and self.type_code else text
 
 
@@ -128,34 +129,34 @@ def of_logger(broker: Broker, name: str) -> Iterator[Shown]:
 
 def of_all_brokers(broker: Broker) -> Iterator[Shown]:
     """Only what was set for them."""
-    described = _described(broker)
+    described = {one.name: one for one in broker.settings.described()}
     for name, value in sorted(broker.metadata.image.broker_configs(None).items()):
         layers = [Layer(name, value, ConfigSource.ALL_BROKERS)]
         yield _shown(described[name], layers) if name in described else _unknown(name, layers)
 
 
-def of_broker(broker: Broker, name: str) -> Iterator[Shown]:
+def of_broker(broker: Broker, name: str) -> Iterable[Shown]:
     """Raises WireError INVALID_REQUEST for another broker."""
     if name != str(broker.node_id):
         raise _of_another_broker(broker, name)
-    return _of_this_broker(_described(broker), _dynamic(broker.metadata.image, broker.node_id))
+    own, of_all = (tuple(broker.metadata.image.broker_configs(owner).items()) for owner in (broker.node_id, None))
+    return _of_this_broker(tuple(broker.settings.described()), own, of_all)
 
 
 Dynamic = list[tuple[ConfigSource, Mapping[str, str]]]
+_Items = tuple[tuple[str, str], ...]
 
 
-def _dynamic(image: Image, broker_id: int) -> Dynamic:
-    return [
-        (ConfigSource.BROKER, image.broker_configs(broker_id)),
-        (ConfigSource.ALL_BROKERS, image.broker_configs(None)),
-    ]
-
-
-def _of_this_broker(described: Mapping[str, BrokerSettingDescription], dynamic: Dynamic) -> Iterator[Shown]:
-    for one in described.values():
-        yield _shown(one, list(_broker_layers(one, described, dynamic)))
-    for name in sorted({name for _, values in dynamic for name in values if name not in described}):
-        yield _unknown(name, [Layer(name, values[name], source) for source, values in dynamic if name in values])
+@lru_cache(maxsize=1)
+def _of_this_broker(settings: tuple[BrokerSettingDescription, ...], own: _Items, of_all: _Items) -> list[Shown]:
+    """Resolve all settings, which takes milliseconds, once for each change of the dynamic settings."""
+    described = {one.name: one for one in settings}
+    dynamic: Dynamic = [(ConfigSource.BROKER, dict(own)), (ConfigSource.ALL_BROKERS, dict(of_all))]
+    shown = [_shown(one, _broker_layers(one, described, dynamic)) for one in described.values()]
+    for name in sorted({name for name, _ in own + of_all} - described.keys()):
+        layers = [Layer(name, values[name], source) for source, values in dynamic if name in values]
+        shown.append(_unknown(name, layers))
+    return shown
 
 
 def _broker_layers(
@@ -169,10 +170,6 @@ def _broker_layers(
     )
     defaults = ((name, described[name].default) for name in names)
     yield from (Layer(name, default, ConfigSource.DEFAULT) for name, default in defaults if default is not None)
-
-
-def _described(broker: Broker) -> dict[str, BrokerSettingDescription]:
-    return {one.name: one for one in broker.settings.described()}
 
 
 def _shown(about: BrokerSettingDescription, layers: Iterable[Layer]) -> Shown:
