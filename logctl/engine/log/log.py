@@ -490,7 +490,7 @@ class Log:
 
     def max_timestamp(self) -> Stamp | None:
         """(offset, timestamp, leader epoch) of the first record with the largest timestamp (ListOffsets -3)."""
-        return self.history.latest_timestamp()
+        return self.history.latest_timestamp(self.written_end)
 
     def end_offset_for_epoch(self, epoch: int) -> tuple[int, int]:
         """(epoch, end offset) as OffsetForLeaderEpoch answers: of the largest known epoch not above `epoch`."""

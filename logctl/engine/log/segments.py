@@ -144,6 +144,8 @@ class LogSegments:
         position = segment.position_for(offset)
         if position == 0:
             return 0
+        if segment.size <= position < segment.staged_size:  # the index has staged batches before the file has them
+            return segment.size
         header = segment.file().pread(records.HEADER_BYTES, position) if position > 0 else b""
         if len(header) == records.HEADER_BYTES and position < segment.size:
             fields = records.read_header(header)
@@ -318,15 +320,18 @@ class LogSegments:
                     return found
         return None
 
-    def latest_timestamp(self) -> Stamp | None:
-        """The first record that carries the largest timestamp of all; None if no record carries one."""
+    def latest_timestamp(self, written_end: int) -> Stamp | None:
+        """The first record that carries the largest timestamp of all; None if no record carries one. For a batch that
+        is only staged, and so not in the file, the offset is that of its last record."""
         best: Segment | None = None
         for segment in self.segments:
-            largest = segment.largest_timestamp() if segment.size else -1
+            largest = segment.largest_timestamp() if segment.staged_size else -1
             if largest >= 0 and (best is None or largest > best.max_timestamp):
                 best = segment
         if best is None:
             return None
+        if best.max_timestamp_offset >= written_end:
+            return Stamp(best.max_timestamp_offset, best.max_timestamp, -1)
         position = self._walk(best, self._begin(best, best.max_timestamp_offset), best.max_timestamp_offset)
         header = records.read_header(best.file().pread(records.HEADER_BYTES, position))
         return find_in_batch(best.file().pread(header.length, position), header.max_timestamp, 0)

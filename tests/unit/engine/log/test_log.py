@@ -163,6 +163,19 @@ class TestTimestamps:
         found = log.max_timestamp()
         assert found == (4, NOW + 702, 0)
 
+    @pytest.mark.parametrize("staged_count", [1, 6, 40], ids=["one batch", "new index entries", "new segments"])
+    def test_batches_that_are_not_written_yet_give_no_offset_to_read(self, tmp_path: Path, staged_count: int) -> None:
+        log = real_log(tmp_path, config=SMALL)
+        append(log, batch(2, timestamp=NOW))
+        for number in range(staged_count):
+            log.appender.stage(batch(1, size=100, timestamp=NOW + 100 + number), 0, NOW)
+        assert log.max_timestamp().offset >= log.written_end == 2
+        assert [log.offset_for_timestamp(NOW + ms, log.end_offset) for ms in range(2, 150)] == [None] * 148
+        log.appender.write()
+        assert log.max_timestamp() == (1 + staged_count, NOW + 99 + staged_count, 0)
+        found = [log.offset_for_timestamp(NOW + 100 + number, log.end_offset) for number in range(staged_count)]
+        assert ([stamp.offset for stamp in found], log.notes) == (list(range(2, log.end_offset)), [])
+
     def test_records_made_unreadable_by_their_producer(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         data = bytearray(batch(3))
