@@ -139,6 +139,8 @@ class MigratedApplication:
         self._starts += 1
         self.shop.connect(cluster)
         config = {"repartition.purge.interval.ms": "200", "commit.interval.ms": "200", **_java_login(cluster)}
+        # Apache Kafka 4.4 answers EndTxn with a fatal error while it aborts that transaction after a timeout.
+        config["transaction.timeout.ms"] = "300000"
         self._jvm.start(str(self._starts), self.shop, self.NAME, config)
 
     def check(self) -> bool:

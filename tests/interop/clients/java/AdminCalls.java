@@ -53,6 +53,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class AdminCalls {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int DEEPEST = 10;
+    // Recent, because the first retention check of Apache Kafka would delete old records in a slow run.
+    private static final long BEGAN_MS = System.currentTimeMillis();
     private static final Set<String> NOT_TOLD =
             Set.of("toString", "hashCode", "getClass", "notify", "notifyAll", "clone", "documentation", "synonyms");
     private static PrintStream out;
@@ -133,7 +135,7 @@ public final class AdminCalls {
     private void records() throws Exception {
         try (KafkaProducer<String, String> producer = new KafkaProducer<>(settings(Map.of()), new StringSerializer(), new StringSerializer())) {
             for (long number = 0; number < 5; number++) {
-                producer.send(new ProducerRecord<>("orders", 0, 1_700_000_000_000L + (number == 3 ? 99 : number), "k", "v")).get();
+                producer.send(new ProducerRecord<>("orders", 0, BEGAN_MS + (number == 3 ? 99 : number), "k", "v")).get();
             }
             call("describeProducers", () -> admin.describeProducers(List.of(first)));
         }
@@ -142,7 +144,7 @@ public final class AdminCalls {
                 "earliest", OffsetSpec.earliest(), "latest", OffsetSpec.latest(), "maxTimestamp", OffsetSpec.maxTimestamp(),
                 "earliestLocal", OffsetSpec.earliestLocal(), "latestTiered", OffsetSpec.latestTiered(),
                 "earliestPendingUpload", OffsetSpec.earliestPendingUpload(),
-                "forTimestamp", OffsetSpec.forTimestamp(1_700_000_000_001L), "too late", OffsetSpec.forTimestamp(1_800_000_000_000L)));
+                "forTimestamp", OffsetSpec.forTimestamp(BEGAN_MS + 1), "too late", OffsetSpec.forTimestamp(BEGAN_MS + 100)));
         specs.forEach((name, spec) -> call("listOffsets " + name, () -> admin.listOffsets(Map.of(first, spec))));
         call("listOffsets committed", () -> admin.listOffsets(Map.of(first, OffsetSpec.latest()),
                 new ListOffsetsOptions(IsolationLevel.READ_COMMITTED)));

@@ -10,6 +10,9 @@ from support.untidy.restarts import controller, misplaced_leaders, restarts, rol
 
 from logctl.local import local_nodes
 
+SLOW_START = "--timeout", "4m"
+"""A JVM can need more than the default 30 s beside other tests."""
+
 
 @pytest.mark.judges("rolling-restart", "failover-drill")
 @pytest.mark.parametrize("playbook", ["rolling-restart", "failover-drill"])
@@ -24,7 +27,7 @@ def test_the_only_replica_of_a_partition_is_not_stopped_by_default(untidy, playb
 def test_every_node_restarts_in_each_run(untidy):
     for _ in range(2):
         with rolling_restart(untidy):
-            untidy.play("rolling-restart", blocking="true")
+            untidy.play("rolling-restart", *SLOW_START, blocking="true")
 
 
 @pytest.mark.judges("rolling-restart")
@@ -47,7 +50,7 @@ def test_another_node_takes_over_in_each_drill(untidy):
         for _ in range(2):
             before = controller(untidy)
             with restarts(untidy, 1) as restarted:
-                untidy.play("failover-drill", blocking="true")
+                untidy.play("failover-drill", *SLOW_START, blocking="true")
             assert restarted == [before] != [controller(untidy)]
             assert misplaced_leaders(untidy) == []
 
