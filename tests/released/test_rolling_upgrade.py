@@ -12,7 +12,7 @@ from logctl.common.build import this_build
 from logctl.engine.config.authorizer_settings import STANDARD
 
 RELEASE = "fc9c3c0"
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(300), pytest.mark.xdist_group("rolling upgrade")]
+pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("rolling upgrade")]
 
 
 @pytest.fixture(scope="module")

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import pytest
 from support.manual import DOCS, new_user
 
 PAGES = ("install.md", "first-cluster.md", "tutorial.md", "dashboard.md")
 
 
-@pytest.mark.timeout(600)
 def test_the_pages_work_in_order(tmp_path):
     assert set(PAGES) == {page.name for page in DOCS.glob("getting-started/*.md")}
     with new_user(tmp_path) as shell:

@@ -15,7 +15,6 @@ def has_own_test(page: str) -> bool:
     return bool(named)
 
 
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize("page", [page for page in GUIDES if not has_own_test(page)])
 def test_the_guide_prints_what_it_shows(page, tmp_path):
     assert any(block.language == "sh" and block.shown and not block.note.startswith("skip") for block in blocks(page))

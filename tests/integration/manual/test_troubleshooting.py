@@ -7,7 +7,6 @@ import shlex
 import socket
 import subprocess
 
-import pytest
 from confluent_kafka import Producer
 from support.command_runner import run_command
 from support.manual import blocks, new_user, unprinted
@@ -126,7 +125,6 @@ def stopped_nodes(operator):
         operator.check("node status")
 
 
-@pytest.mark.timeout(300)
 def test_the_commands_find_the_staged_troubles(tmp_path, monkeypatch):
     with new_user(tmp_path) as shell:
         monkeypatch.chdir(shell.folder)

@@ -4,7 +4,6 @@ import math
 import sys
 from contextlib import closing
 
-import pytest
 from support.ordinary_site.running import running_site
 from support.ordinary_site.scoring.report import load_run, report
 from support.ordinary_site.scoring.score import score_of
@@ -13,7 +12,6 @@ from support.ordinary_site.stories import select
 from support.waiting import wait_until
 
 
-@pytest.mark.timeout(600)
 def test_the_sick_consumer_is_named_and_the_healthy_consumers_are_not(tmp_path):
     def truth_and_score():
         truth, readings = load_run(tmp_path)

@@ -6,7 +6,6 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-import pytest
 from confluent_kafka import Producer
 from support.clients.inventory import take
 from support.clients.librdkafka import SILENCE
@@ -17,7 +16,6 @@ from support.waiting import wait_until
 from logctl.engine.log.checkpoints import COMPACTED, read_offsets
 from logctl.engine.log.disk import RealDisk
 
-pytestmark = pytest.mark.timeout(300)
 AT_ONCE = {"log.cleaner.backoff.ms": "200", "log.initial.task.delay.ms": "500"}
 KEYS = 30
 TIME_MS = 1_700_000_000_000

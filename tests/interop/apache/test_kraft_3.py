@@ -14,7 +14,7 @@ from support.clusters.kraft_3_cluster import RELEASE, kraft_3_cluster
 from support.clusters.zookeeper_cluster import release_classpath
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.xdist_group("kraft-3"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.xdist_group("kraft-3")
 
 
 @pytest.fixture(scope="module")

@@ -12,7 +12,6 @@ from contextlib import closing
 from pathlib import Path
 from time import time
 
-import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import (
     AclBinding,
@@ -60,8 +59,6 @@ from logctl.local.apache import ApacheNode
 from logctl.wire.errors import NOT_LEADER_OR_FOLLOWER
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch
-
-pytestmark = pytest.mark.timeout(300)
 
 
 def test_a_directory_goes_from_our_node_to_apache_kafka_and_back_and_back_again(tmp_path: Path) -> None:

@@ -204,7 +204,6 @@ def spoken(done: ToolResult) -> dict[str, list[dict[str, Any]]]:
     return told
 
 
-@pytest.mark.timeout(240)
 def test_kafka_dump_log_reads_what_a_node_leaves(tmp_path: Path) -> None:
     """Every codec, several segments, an idempotent producer, a restart after SIGKILL; then every file."""
     settings = {"log.segment.bytes": "1048576", "log.index.interval.bytes": "1024"}

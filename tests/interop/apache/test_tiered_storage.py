@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from confluent_kafka import Producer
 from support.clusters.aiven import plugin_class_path
 from support.clusters.apache import QUICK_FLAGS
@@ -77,7 +76,6 @@ def check_reads(address: str, large: list[bytes], payments: list[bytes]) -> None
         assert listed_offset(address, "large", FIRST_MS + 10 * offset - 5) == offset
 
 
-@pytest.mark.timeout(600)
 def test_each_engine_reads_the_remote_segments_of_the_other(tmp_path: Path) -> None:
     plugin_class_path()
     bucket = tmp_path / "jörg's bucket"

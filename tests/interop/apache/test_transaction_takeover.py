@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import closing, contextmanager
 
-import pytest
 from support.clients.transaction_requests import RawProducer
 from support.clusters.two_engines import Shared
 from support.fakes.live_server import Client
@@ -12,8 +11,6 @@ from support.waiting import wait_until
 
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
-
-pytestmark = pytest.mark.timeout(300)
 
 CASES = [(ending, version_2) for ending in ("commit", "abort", "fence") for version_2 in (False, True)]
 

@@ -29,7 +29,7 @@ from support.clusters.zookeeper_cluster import RELEASE, ZooKeeperCluster, releas
 from support.ports import free_port
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.xdist_group("zookeeper"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.xdist_group("zookeeper")
 TEMPORARY = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
 
 

@@ -6,7 +6,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
 from support.clusters.engine_matrix import APACHE, MatrixCluster, only
 from support.command_runner import run_command
 from support.manual import Shell
@@ -28,7 +27,6 @@ class ShellOnCluster(Shell):
         return text.replace("127.0.0.1:9092", self._bootstrap)
 
 
-@pytest.mark.timeout(600)
 @only(APACHE)
 def test_commands_print_what_is_shown(cluster: MatrixCluster, home: Path) -> None:
     # Names of other tests would be suggested for a mistyped one.

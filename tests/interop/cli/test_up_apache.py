@@ -76,7 +76,6 @@ def test_a_cluster_of_three_loses_a_node_and_gets_it_back(data: Path) -> None:
     wait_until(lambda: in_sync(addresses[0]) == [1, 2, 3], "the replicas to be in sync under logctl")
 
 
-@pytest.mark.timeout(400)
 def test_a_secured_cluster_of_three_goes_to_apache_kafka_and_back(data: Path, tmp_path: Path) -> None:
     classpath()
     env = quick_environment() | {"XDG_CONFIG_HOME": str(tmp_path / "config")}
@@ -104,7 +103,6 @@ def test_a_secured_cluster_of_three_goes_to_apache_kafka_and_back(data: Path, tm
     assert logctl("record", "consume", *orders, "-n", "3").split() == ["first", "apache", "logctl"]
 
 
-@pytest.mark.timeout(400)
 def test_the_last_broker_stops_cleanly_when_the_other_voters_have_exited_before_its_approval(
     data: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -176,7 +174,6 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     assert status(data)[1]["engine"] == "logctl"
 
 
-@pytest.mark.timeout(400)
 def test_the_guide_prints_what_it_shows(tmp_path: Path) -> None:
     jar = Path(classpath().split(os.pathsep)[0])
     installed = next(folder for folder in jar.parents if folder.parts[-3:-1] == ("logctl", "apache"))

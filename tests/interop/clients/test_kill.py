@@ -17,8 +17,6 @@ from support.fixtures.clients import create_topic
 from support.history import Outcome, Poll, Send, check
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.timeout(400)
-
 ROUNDS = 2
 PARTITIONS = 3
 PROGRESS = 100

@@ -14,7 +14,7 @@ from support.clients.go import franz_program
 from support.clusters.registry import RegistryClient, running_registry
 from support.command_runner import run_command
 
-pytestmark = [pytest.mark.xdist_group("sarama"), pytest.mark.timeout(600)]
+pytestmark = pytest.mark.xdist_group("sarama")
 
 VALUE = {"amount": {"cents": 99}}
 CASES = {

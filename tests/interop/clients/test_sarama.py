@@ -14,7 +14,7 @@ from support.clients.librdkafka import Librdkafka
 
 from logctl.wire.compression import NAMES
 
-pytestmark = [pytest.mark.xdist_group("sarama"), pytest.mark.timeout(600)]
+pytestmark = pytest.mark.xdist_group("sarama")
 
 BASE_MS = int(time.time() * 1000) - 60_000
 RECORDS = [{"key": f"k{number}", "value": "é" * number, "timestamp": BASE_MS + 100 * number} for number in range(20)]

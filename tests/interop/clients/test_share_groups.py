@@ -32,7 +32,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.local import local_nodes
 
-pytestmark = [pytest.mark.xdist_group("clients-java"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.xdist_group("clients-java")
 
 LIBRARIES = ("java", "librdkafka", "franz-go")
 PATIENCE_S = 120

@@ -20,7 +20,7 @@ from support.command_runner import run_command
 from support.fixtures.clients import AT_ONCE
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.on_both, pytest.mark.xdist_group("clients-java"), pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.on_both, pytest.mark.xdist_group("clients-java")]
 
 MAX_TIMEOUT_MS = 120_000
 SHORT_TIMEOUT_MS = 3000

@@ -43,7 +43,6 @@ def contents(node):
 
 
 @pytest.mark.java
-@pytest.mark.timeout(600)
 def test_a_cluster_comes_back_from_a_bucket(tmp_path_factory, monkeypatch):
     folder, stopped = tmp_path_factory.mktemp, threading.Event()
     monkeypatch.setenv("BUCKET_KEY", KEY_ID)

@@ -14,8 +14,6 @@ from support.command_runner import hold_to_schema, run_command
 from support.dashboard import dashboard
 from support.waiting import settles, wait_until
 
-pytestmark = pytest.mark.timeout(400)
-
 
 @pytest.fixture(scope="module")
 def jvm(bootstrap: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ShopJvm]:

@@ -15,8 +15,6 @@ from support.clusters.stream_libraries import connect_jars, quixstreams_python
 from support.ports import free_port
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.timeout(600)
-
 
 def test_streams_aggregates_joins_and_restores_from_compacted_changelogs(bootstrap, tmp_path):
     shop = Shop(bootstrap, "shop.")

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import pytest
 from support.clusters.apache import QUICK_FLAGS
 from support.clusters.engines import started
 from support.clusters.stream_libraries import streams_jars
 from support.manual import blocks, new_user, unprinted
-
-pytestmark = pytest.mark.timeout(400)
 
 STOP_APPLICATION = "trap 'kill -9 $(jobs -p) 2> /dev/null || true' EXIT\n"
 

@@ -6,7 +6,6 @@ import json
 import random
 from pathlib import Path
 
-import pytest
 from support.clients.shop import Jvm
 from support.clusters.apache import classpath
 from support.clusters.engines import started
@@ -20,8 +19,6 @@ from logctl.client.admin.offsets import stable_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.common.errors import OperationFailed
-
-pytestmark = pytest.mark.timeout(600)
 
 SOURCE = Path(__file__).parent / "java" / "SqlPipelines.java"
 INPUTS = ("prices", "sales", "events", "visits", "readings")

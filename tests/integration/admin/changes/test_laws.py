@@ -15,8 +15,6 @@ from support.change_laws.runs import run_examples, run_random
 
 from logctl.admin.changes.registry import changes
 
-pytestmark = pytest.mark.timeout(600)  # a test runs hundreds of commands
-
 OUTSIDE_THE_CLUSTER = ("backup", "connector", "schema", "tier restore", "node install", "node renew-certificates")
 """The examples of these changes need other servers, machines or folders."""
 

@@ -3,7 +3,7 @@
 from contextlib import closing
 
 import pytest
-from integration.admin.changes.test_laws import pytest_generate_tests, pytestmark, seeds  # noqa: F401
+from integration.admin.changes.test_laws import pytest_generate_tests, seeds  # noqa: F401
 from support.change_laws.cluster import reset, three_nodes
 from support.change_laws.judge import Judge
 from support.change_laws.operator import Operator

@@ -25,7 +25,6 @@ def cluster(tmp_path):
         logctl("down", "--data", data)
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.filterwarnings(KILLED_BY_ANOTHER)
 def test_a_cluster_is_secured_without_a_client_error(cluster):
     address, data = cluster

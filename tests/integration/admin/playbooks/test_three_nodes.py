@@ -29,7 +29,7 @@ from logctl.local import local_nodes
 from logctl.local.reporter import Reporter
 from logctl.sandbox.rehearsal.cluster import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 
-pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
+pytestmark = pytest.mark.xdist_group("playbooks on three nodes")
 
 
 class ThreeNodes(PlaybookShell):

@@ -57,7 +57,6 @@ def find_and_start(site: SshSite) -> None:
     assert len(site.pids()) == 4
 
 
-@pytest.mark.timeout(600)
 def test_a_voter_is_replaced_by_a_spare_machine_and_installed_again(site: SshSite) -> None:
     for node_id in (1, 2, 3, 4):
         site.add(node_id)

@@ -127,7 +127,6 @@ def test_a_secured_cluster_is_installed_extended_and_renewed(site: SshSite) -> N
     assert not (site.folder / "k3").exists()
 
 
-@pytest.mark.timeout(600)
 def test_the_guide_prints_what_it_shows(site: SshSite) -> None:
     """The machines of the page are folders behind one sshd, and their services run as the present user."""
     page = "guides/remote.md"

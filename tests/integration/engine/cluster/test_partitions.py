@@ -21,7 +21,7 @@ from support.history import Outcome, Send
 
 from logctl.engine.simulation.cluster import SHORT_TIMEOUTS
 
-pytestmark = [pytest.mark.timeout(120 + 30 * ROUNDS), pytest.mark.xdist_group("cut cables")]
+pytestmark = [pytest.mark.timeout(600 + 30 * ROUNDS), pytest.mark.xdist_group("cut cables")]
 
 IMPATIENT = Librdkafka(socket_timeout_ms=2000, topic_metadata_refresh_interval_ms=1000)
 

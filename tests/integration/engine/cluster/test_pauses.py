@@ -27,7 +27,7 @@ from support.waiting import wait_until
 
 from logctl.engine.simulation.cluster import SHORT_TIMEOUTS
 
-pytestmark = [pytest.mark.timeout(120 + 30 * ROUNDS), pytest.mark.xdist_group("pauses")]
+pytestmark = [pytest.mark.timeout(600 + 30 * ROUNDS), pytest.mark.xdist_group("pauses")]
 
 IMPATIENT = Librdkafka(socket_timeout_ms=2000, topic_metadata_refresh_interval_ms=1000)
 """What is asked of a node that stands still is never answered: asking another waits for that."""

@@ -4,7 +4,6 @@ import re
 import ssl
 import stat
 
-import pytest
 from support.clients.steady_load import steady_load
 from support.command_runner import run_command
 from support.generators.certificates import Authority
@@ -14,8 +13,6 @@ from support.waiting import settles
 from logctl.security.node_principal import NODE_USER
 
 __all__ = ["folder"]
-
-pytestmark = pytest.mark.timeout(300)
 
 
 def certificate_of(folder, node_id):

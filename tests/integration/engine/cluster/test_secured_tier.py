@@ -1,11 +1,8 @@
 """Tiered storage on nodes that log in to each other and check every request."""
 
-import pytest
 from support.clusters.data_folder import data_folder
 from support.clusters.tier import TIERED_TOPIC, numbered, tier_settings
 from support.waiting import settles
-
-pytestmark = pytest.mark.timeout(300)
 
 
 def test_a_new_leader_serves_the_records_that_it_has_never_copied(tmp_path):

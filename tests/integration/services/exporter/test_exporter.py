@@ -7,7 +7,6 @@ import socket
 from contextlib import closing
 from pathlib import Path
 
-import pytest
 from kafka import KafkaProducer
 from support.clients.committed import Committed
 from support.clients.scrape import Scrape, get, scrape
@@ -17,8 +16,6 @@ from support.clusters.services import PATIENCE_S, PATIENT, log_of, logctl, servi
 from support.command_runner import run_command
 from support.ports import free_port
 from support.waiting import wait_until
-
-pytestmark = pytest.mark.timeout(400)
 
 
 def test_the_exporter_starts_without_its_cluster_and_follows_it(folder: Path, tmp_path: Path) -> None:

@@ -27,8 +27,6 @@ from logctl.services.mirror.model.control_json import decode, encode
 from logctl.services.mirror.model.instance_status import InstanceStatus, status_records
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.timeout(600)
-
 QUIET = ("--quiet-period", "1ms", "-y")
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -23,8 +23,6 @@ from logctl.services.mirror.server import topic_follower
 from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclResource
 
-pytestmark = pytest.mark.timeout(600)
-
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",

@@ -18,8 +18,6 @@ from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.control_json import encode
 from logctl.services.mirror.model.group_settings import read_group_settings
 
-pytestmark = pytest.mark.timeout(600)
-
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",

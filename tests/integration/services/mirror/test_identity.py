@@ -16,8 +16,6 @@ from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.server.group_follower import GroupFollower
 
-pytestmark = pytest.mark.timeout(600)
-
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:

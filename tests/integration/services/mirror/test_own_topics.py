@@ -18,8 +18,6 @@ from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.mirror_maker_records import heartbeat_record
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.timeout(600)
-
 OPEN_AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",

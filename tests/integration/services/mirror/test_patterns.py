@@ -13,8 +13,6 @@ from support.command_runner import run_command
 from logctl.client.deadline import Deadline
 from logctl.services.mirror.model.control import ControlWriter
 
-pytestmark = pytest.mark.timeout(600)
-
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:

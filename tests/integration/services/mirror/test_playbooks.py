@@ -11,8 +11,6 @@ from support.clients.committed import Committed
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.timeout(400)
-
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory):

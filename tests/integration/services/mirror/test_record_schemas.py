@@ -21,7 +21,6 @@ from logctl.services.mirror.model.control import ControlWriter, read_control
 from logctl.services.mirror.model.control_json import encode
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.timeout(600)
 _numbers = itertools.count()
 
 

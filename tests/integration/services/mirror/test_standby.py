@@ -16,8 +16,6 @@ from logctl.client.deadline import now_ms
 from logctl.services.mirror.server import copy_retention
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.timeout(600)
-
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",

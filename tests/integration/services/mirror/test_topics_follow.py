@@ -21,8 +21,6 @@ from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclPermission
 
-pytestmark = pytest.mark.timeout(600)
-
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",

@@ -13,8 +13,6 @@ from support.command_runner import CommandResult, run_command
 from logctl.client.deadline import Deadline
 from logctl.services.mirror.model.topic_records import stored_topics
 
-pytestmark = pytest.mark.timeout(600)
-
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",

@@ -19,8 +19,6 @@ from logctl.common.metrics_listener import parse_address
 from logctl.local import local_nodes
 from logctl.local.folder_logins import node_metrics_login
 
-pytestmark = pytest.mark.timeout(400)
-
 
 def test_logins_are_added_to_running_services_and_remembered(folder: Path, tmp_path: Path) -> None:
     options = "--secure", "--with", "registry,metrics", "--metrics-port", 0

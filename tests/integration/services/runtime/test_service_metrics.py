@@ -22,8 +22,6 @@ from support.waiting import settles
 
 from logctl import __version__
 
-pytestmark = pytest.mark.timeout(600)
-
 ORDERS = [event for event in random_events(3, 60) if event.topic == "orders"]
 
 

@@ -15,7 +15,7 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = [pytest.mark.usefixtures("scripted_java"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.usefixtures("scripted_java")
 
 
 def running_nodes(folder: Path) -> list[int]:

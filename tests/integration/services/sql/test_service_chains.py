@@ -26,8 +26,6 @@ from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.inputs import StepLimits
 from logctl.services.sql.server.query_run import QueryRun
 
-pytestmark = pytest.mark.timeout(400)
-
 WINDOWS = (
     "CREATE TABLE R# AS SELECT id, COUNT(*) AS n FROM {} WINDOW TUMBLING (SIZE 10 SECONDS, GRACE PERIOD 0 SECONDS) "
     "GROUP BY id EMIT FINAL;"

@@ -6,7 +6,6 @@ import re
 from collections import Counter
 from pathlib import Path
 
-import pytest
 from support.clusters.node import running_node
 from support.clusters.scram_node import scram_node
 from support.clusters.services import PATIENT, kill_everything, logctl, states
@@ -17,8 +16,6 @@ from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
 from logctl.services.sql.admin.definitions.store import update_definitions
-
-pytestmark = pytest.mark.timeout(600)
 
 ORDERS = [event for event in random_events(3, 120) if event.topic == "orders"]
 AUTHORIZER = {

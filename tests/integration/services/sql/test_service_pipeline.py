@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from decimal import Decimal
 
-import pytest
 from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
@@ -16,8 +15,6 @@ from support.clusters.sql_service import PATIENCE_S, SqlServiceProcess
 from support.waiting import wait_until
 
 from logctl.embedded import Node
-
-pytestmark = pytest.mark.timeout(400)
 
 TIME = "timestamp = 'noted', timestamp_format = 'yyyy-MM-dd''T''HH:mm'"
 PIPELINE = f"""

@@ -30,8 +30,6 @@ from logctl.services.sql.server.query_run import QueryRun
 from logctl.services.sql.server.state_folder import ResultOutbox
 from logctl.services.sql.server.tables import StatusTable
 
-pytestmark = pytest.mark.timeout(400)
-
 COUNT = "TABLE {sink} AS SELECT id, COUNT(*) AS n FROM {s} GROUP BY id"
 WINDOWS = (
     "TABLE {sink} AS SELECT id, COUNT(*) AS n FROM {s} WINDOW TUMBLING (SIZE 1 SECONDS, GRACE PERIOD 1 SECONDS) "

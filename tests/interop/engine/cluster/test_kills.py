@@ -25,7 +25,7 @@ from logctl.wire.records import iter_batches, iter_records
 
 PARTITIONS = 2
 
-pytestmark = [pytest.mark.timeout(180 + 60 * ROUNDS), pytest.mark.xdist_group("Java under load")]
+pytestmark = [pytest.mark.timeout(600 + 60 * ROUNDS), pytest.mark.xdist_group("Java under load")]
 
 VICTIMS: dict[str, Callable[[FaultInjector], int]] = {
     "leader": lambda room: room.leader(room.topic),

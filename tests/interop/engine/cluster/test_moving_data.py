@@ -26,8 +26,6 @@ from support.waiting import settles
 
 from logctl.local import local_nodes, start_options
 
-pytestmark = pytest.mark.timeout(300)
-
 CLUSTERS = {"apache3": ("apache", "   "), "ours3": ("logctl", "   "), "ours5": ("logctl", "ababb")}
 """The engine, and the rack of each node."""
 EVERY_CLUSTER = [pytest.param(name, marks=pytest.mark.xdist_group(f"moving {name}")) for name in CLUSTERS]

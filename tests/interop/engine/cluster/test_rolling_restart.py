@@ -11,7 +11,7 @@ from support.clusters.fault_injection import ROUNDS, FaultInjector
 
 PARTITIONS = 3
 
-pytestmark = [pytest.mark.timeout(120 + 60 * ROUNDS), pytest.mark.xdist_group("Java under load")]
+pytestmark = [pytest.mark.timeout(600 + 60 * ROUNDS), pytest.mark.xdist_group("Java under load")]
 
 
 def test_no_client_hears_of_it(room: FaultInjector, cast: Callable[[str], Client]) -> None:

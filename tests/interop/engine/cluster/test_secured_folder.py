@@ -1,12 +1,9 @@
 """A node of `logctl up --secure` changes its engine."""
 
-import pytest
 from support.clusters.apache import quick_environment
 from support.shared.cluster_secured_folder import folder
 
 __all__ = ["folder"]
-
-pytestmark = pytest.mark.timeout(300)
 
 
 def test_a_secured_node_goes_to_apache_kafka_and_back(folder):

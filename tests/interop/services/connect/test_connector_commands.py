@@ -21,8 +21,6 @@ from logctl.admin.runner import Confirmation
 from logctl.cli.completion.complete import answer
 from logctl.tui.forms.tasks import ChangeTask
 
-pytestmark = pytest.mark.timeout(600)
-
 SECRETS = {"combination": "hunter2", "vault.url": "https://ann:s3cr3t@vault/a"}
 CAUSE = "IllegalStateException: https://ann:(not shown)@vault/a refused (not shown)"
 

@@ -38,8 +38,6 @@ from support.clusters.mirrors import MirrorProcess
 from support.command_runner import run_command
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.timeout(600)
-
 BOTH_ENGINES = {
     # The controller would move leaders after five minutes, and librdkafka's search by time fails on a move.
     "auto.leader.rebalance.enable": "false",

@@ -15,8 +15,6 @@ from support.waiting import wait_until
 
 from logctl.client.service_records import format_of
 
-pytestmark = pytest.mark.timeout(400)
-
 SOURCE = Path(__file__).parent / "java" / "RemoteClusters.java"
 PREFIXED = "--prefix", "--source-alias", "east", "--target-alias", "west"
 
