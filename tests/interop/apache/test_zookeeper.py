@@ -250,5 +250,5 @@ def test_a_broker_is_decommissioned_by_draining_it(kafka: Kafka) -> None:
     wait_until(lambda: kafka.replicas("leaving") == [[1]], "the move")
     assert kafka("record consume leaving --count").out == "10\n"
     assert "stop the broker now" in kafka("node decommission 2 -y").err
-    assert "the cluster has no broker 3" in kafka("playbook run replace-dead-broker -p dead=3 -p new=2 -y", 5).err
+    assert "the cluster has no broker 3" in kafka("playbook run replace-dead-broker -p dead=3 -p new=2 -y", 1).err
     kafka("node decommission 3 --drain --if-exists -y")

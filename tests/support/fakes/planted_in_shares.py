@@ -209,7 +209,7 @@ SHARES: dict[Plant, Search] = {
     revives_records_below_the_log_start: Search("settled:"),
     delivers_whole_batches_to_the_last: Search("alone:"),
     keeps_finished_fetches: Search("memory:", 1),
-    keeps_partitions_that_moved_away: Search("memory:", 1),
+    keeps_partitions_that_moved_away: Search("memory:", 8),
     expires_locks_early: Search("held:"),
     lends_locked_records: Search("exclusive:"),
     archives_released_records_when_loading: Search("delivered:"),

@@ -153,11 +153,11 @@ def fences_a_log_silently_when_its_abort_index_is_refused(patch: pytest.MonkeyPa
 HANGS = "liveness: the simulated cluster has not recovered 40 s after the last injected fault: a transaction hangs"
 TRANSACTIONS: dict[Plant, tuple[int, int, str]] = {
     lists_no_aborted_transactions: (1, 0, "aborted read:"),
-    trusts_the_abort_index: (1, 10, "aborted read:"),
+    trusts_the_abort_index: (1, 32, "aborted read:"),
     reads_up_to_the_high_watermark: (1, 0, "aborted read:"),
     lists_transactions_before_the_fetch_offset: (1, 0, "skipped:"),
     marks_one_partition_after_a_timeout: (1, 0, "torn:"),
-    answers_a_commit_before_the_flush: (1, 36, "durable:"),
+    answers_a_commit_before_the_flush: (1, 55, "durable:"),
     does_not_verify_writes_of_the_older_protocol: (1, 0, "torn:"),
     accepts_the_previous_epoch_in_end_txn: (1, 0, "unrequested:"),
     keeps_the_epoch_of_an_idle_producer: (1, 1, "zombie:"),
