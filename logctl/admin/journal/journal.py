@@ -328,7 +328,7 @@ def entry_time() -> str:
 
 
 def _next_tick() -> int:
-    """Return the clock's next tick. Because of that wait, no earlier plan of this machine has the tick as its id."""
+    """Wait until the clock advances, and return the new tick. No earlier plan of this machine has that tick."""
     ticks = (time.time_ns() * _TICKS_PER_S // 10**9 for _ in count())
     present = next(ticks)
     return next(tick for tick in ticks if tick != present)
