@@ -54,6 +54,8 @@ _RESTART_S: Final = 360.0
 """How long a group in a crash loop may be without members. Kubernetes waits up to five minutes."""
 _CRASHED_MEMBER_S: Final = 100.0
 """A member that crashes at once is listed for its predecessor's session and its own, of 45 s each."""
+_SURVIVOR_S: Final = 150.0
+"""Longer than a crashing member is listed, even with a short run and a late sample."""
 _RECOVERED_SHARE: Final = 0.7
 _CONSOLE_GROUP: Final = "console-consumer-"
 """Without --group, Apache Kafka's console consumer has this prefix and never commits."""
@@ -272,10 +274,25 @@ class _Judge:
         return is_logged or evidence.moves_s[0] > changed_s
 
     @cached_property
-    def _has_survivors(self) -> bool:
-        """Return whether a member has outlasted the group's long rebalances."""
-        memberships, since_s = self._evidence.memberships, min(self._rebalancing_s, self._now_s - _CRASHED_MEMBER_S)
-        return not latest_until(memberships, since_s).members.isdisjoint(memberships[-1].members)
+    def _survived_s(self) -> float:
+        """Return when a member that has outlasted long rebalances was last listed."""
+        memberships, now_s = self._evidence.memberships, self._now_s
+        current = memberships[-1].members
+        since_s = max(now_s - _SURVIVOR_S, min(self._rebalancing_s, now_s - _CRASHED_MEMBER_S))
+        if latest_until(memberships, since_s).members & current:
+            return now_s
+        ends_s = (
+            after.at_s
+            for before, after in pairwise(memberships)
+            if after.at_s - _SURVIVOR_S >= memberships[0].at_s
+            and before.members & latest_until(memberships, after.at_s - _SURVIVOR_S).members
+        )
+        return max(ends_s, default=-math.inf)
+
+    def _has_survivors(self, position: _Position) -> bool:
+        """Return whether a member has lately outlasted long rebalances within the standstill. That member need not be
+        listed any more, because an outage gives all members new ids."""
+        return self._now_s - self._survived_s <= min(max(0.0, position.suspected_s - _SURVIVOR_S), _RESTART_S)
 
     @cached_property
     def _is_running(self) -> bool:
@@ -313,7 +330,7 @@ class _Judge:
             return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
         if verdict := _outside_log(entry, self._samples[-1].written[column]):
             return verdict
-        is_crash_loop = position and position.still_s >= position.patience_s and not self._has_survivors
+        is_crash_loop = position and position.still_s >= position.patience_s and not self._has_survivors(position)
         if self._rebalancing_s + _OVERTAKEN_S < self._evidence.committed_s and not is_crash_loop:
             return _REBALANCING
         if position is None:
@@ -370,7 +387,7 @@ class _Judge:
     def _stalled(self, position: _Position) -> LagVerdict:
         entry, still_s = position.entry, position.still_s
         kinds: dict[Progress, bool] = {
-            "rebalancing": self._may_keep_rebalancing and self._has_survivors,
+            "rebalancing": self._may_keep_rebalancing and self._has_survivors(position),
             "never-committed": entry.committed is None,
             "restarting": position.restarts > 0,
             "stuck-partition": position.overtaken > 1,
@@ -381,19 +398,20 @@ class _Judge:
         reason = f"the committed offset has not moved for {span}, with {unread} unread"
         if entry.committed is None:
             reason = f"the group has never committed, although at least {unread} arrived in {span}"
-        reason, blames = reason + _STALL_TEXTS.get(progress, ""), self._blames_record(entry, progress, still_s)
+        reason, blames = reason + _STALL_TEXTS.get(progress, ""), self._blames_record(position, progress)
         return LagVerdict("stalled", reason, never=True, still_s=still_s, progress=progress, blames_record=blames)
 
-    def _blames_record(self, entry: PartitionLag, progress: Progress, still_s: float) -> bool:
+    def _blames_record(self, position: _Position, progress: Progress) -> bool:
         """Return whether the next record is the likely cause of a stall. A slow consumer, a dead instance and a poll
-        that takes too long hold up all partitions of a member."""
+        that takes too long hold up all partitions of a member. A record that crashes its readers leaves no survivor."""
+        entry, still_s = position.entry, position.still_s
         if entry.member and progress == "stuck-partition":
             own = [late for row, late in zip(self._rows, self._late, strict=True) if row.member is entry.member]
             return 0 < sum(own) <= len(own) / 2
         is_alive = entry.member is not None and entry.member.instance_id is None and still_s >= MAX_POLL_S
         blames: dict[Progress, bool] = {
             # Each run may read some of the other partitions before it meets the record.
-            "restarting": sum(age_s >= still_s / 2 for age_s in self._ages_s) == 1,
+            "restarting": sum(age >= still_s / 2 for age in self._ages_s) == 1 and not self._has_survivors(position),
             "stuck-consumer": is_alive and sum(self._late) == 1,
         }
         return blames.get(progress, False)

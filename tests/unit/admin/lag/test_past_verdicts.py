@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from itertools import count
 
 import pytest
 from support.ordinary_site.simulated.application import JAVA, LIBRDKAFKA, TOPIC, wall_ms
@@ -327,20 +328,43 @@ def test_a_loop_over_the_same_records_is_named_in_each_of_its_phases():
         assert watcher.single_run().warnings == ["Group app keeps reading the same records"]
 
 
-def test_no_skip_is_offered_in_the_pause_between_endless_rebalances():
-    def a_dead_member_holds_a_partition(app):
-        app.habits, app.interval_s, app.capacity, app.rate = LIBRDKAFKA, 1, 10_000, 2
-        app.start(2)
-        yield 100
-        app.paused = {1}
-        while True:
-            app.rebalancing_until_s = math.inf
-            yield 38
-            app.consumers[1].name += "-new"
-            app.rebalance(0)
-            yield 10
+def a_dead_member_holds_a_partition(app, outage_s=0, loses_id=False):
+    app.habits, app.interval_s, app.capacity, app.rate = LIBRDKAFKA, 1, 10_000, 2
+    app.start(2)
+    yield 100
+    app.paused = {1}
+    for number in count():
+        app.rebalancing_until_s = math.inf
+        if number == 5:
+            app.is_coordinator_down = True
+            yield outage_s
+            app.is_coordinator_down = False
+            app.consumers[0].name += "-again" * loses_id
+        yield 38
+        app.consumers[1].name += "-new"
+        app.rebalance(0)
+        yield 10
 
+
+def test_no_skip_is_offered_in_the_pause_between_endless_rebalances():
     watcher = Watcher(a_dead_member_holds_a_partition, 0)
     watcher.play(100 + 4 * 48 + 43)
     said = watcher.single_run()
     assert (said.warnings, said.offers_skip) == (["Group app keeps rebalancing"], False)
+
+
+@pytest.mark.parametrize(("outage_s", "loses_id"), [(60, True), (180, False)])
+def test_no_skip_is_offered_for_endless_rebalances_after_an_outage(outage_s, loses_id):
+    def with_an_outage(app):
+        return a_dead_member_holds_a_partition(app, outage_s, loses_id)
+
+    watcher = Watcher(with_an_outage, 0)
+    watcher.every_s = 20
+    said = [
+        one
+        for watched in watcher.statements(600 + outage_s)
+        if watcher.app.now_s > 340 + outage_s
+        for one in (watched, watcher.single_run())
+    ]
+    assert not any(one.offers_skip for one in said)
+    assert [one.warnings for one in said[-2:]] == [["Group app keeps rebalancing"]] * 2
