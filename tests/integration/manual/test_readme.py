@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 
-import pytest
 from support.manual import new_user, unprinted
 from support.readme import duties, example, inline_command
 
@@ -15,7 +14,6 @@ cp existing/tls/admin.properties client.properties
 """
 
 
-@pytest.mark.smoke
 def test_every_command_works_in_the_order_given(tmp_path):
     with new_user(tmp_path) as shell:
 

@@ -161,7 +161,6 @@ def test_a_topic_moves_to_other_brokers_with_its_replication_factor(logctl: Logc
     assert (factor["severity"], factor["fields"]["before"], factor["fields"]["after"]) == ("warning", 2, 1)
 
 
-@pytest.mark.smoke
 @only("ours3", "apache3")
 def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh: Fresh) -> None:
     topic = fresh("Piled")
