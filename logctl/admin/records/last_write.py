@@ -17,6 +17,7 @@ from logctl.wire.special_timestamps import MAX_TIMESTAMP
 
 _LAST_OFFSETS: Final = 4
 """A transaction marker may follow the last record."""
+_BUSY_MS: Final = 2000
 _EARLIEST_MS: Final = 946_684_800_000
 """The year 2000. A time in seconds, taken for milliseconds, is in 1970."""
 
@@ -33,7 +34,7 @@ class LastWrite(NamedTuple):
 def last_writes(
     cluster: Cluster, partition_counts: Mapping[str, int], offsets: Edges, deadline: Deadline
 ) -> dict[str, LastWrite]:
-    """Return the last write of each topic, with one request to each leader. `offsets`: the edges of all partitions."""
+    """Return the last write of each topic. `offsets`: the edges of all partitions."""
     writes: dict[str, LastWrite] = {}
     held: dict[str, dict[TopicPartition, tuple[int, int]]] = {}
     for topic, count in partition_counts.items():
@@ -66,17 +67,25 @@ def last_writes(
 def newest_timestamps(
     cluster: Cluster, spans: Mapping[TopicPartition, tuple[int, int]], deadline: Deadline
 ) -> tuple[dict[TopicPartition, int], dict[TopicPartition, LogctlError]]:
-    """Return the newest timestamp of each partition, and the failures. Before Apache Kafka 3.0 no request returns that
-    timestamp, and the last records are read instead."""
-    if not spans:
-        return {}, {}
-    if default_when(cluster, deadline) == MAX_TIMESTAMP:
-        spots = spots_at(cluster, spans, MAX_TIMESTAMP, False, deadline)
-        return {partition: spot.timestamp_ms for partition, spot in spots.found.items()}, spots.failures
-    from logctl.admin.records.sample import Span, glance
+    """Return the newest timestamp of each partition, and the failures.
 
-    tails = {at: Span(max(first, end - _LAST_OFFSETS), end, _LAST_OFFSETS) for at, (first, end) in spans.items()}
-    samples, failures = glance(cluster, tails, deadline)
-    return {
-        at: max((record.timestamp for record in tail.records), default=-1) for at, tail in samples.items()
-    }, failures
+    A broker gives no timestamp while the newest record is above the high watermark, as is usual in a busy partition. A
+    record of the last seconds then counts as the newest. Without such a record, and before Apache Kafka 3.0, the last
+    records are read, which needs the right to read."""
+    times_ms: dict[TopicPartition, int] = {}
+    failures: dict[TopicPartition, LogctlError] = {}
+    left = list(spans)
+    if left and default_when(cluster, deadline) == MAX_TIMESTAMP:
+        for when in (MAX_TIMESTAMP, int(time.time() * 1000) - _BUSY_MS):
+            spots = spots_at(cluster, left, when, False, deadline)
+            times_ms |= {at: spot.timestamp_ms for at, spot in spots.found.items()}
+            failures |= spots.failures
+            left = [at for at, spot in spots.found.items() if spot.offset < 0]
+    if left:
+        from logctl.admin.records.sample import Span, glance
+
+        tails = {at: Span(max(spans[at][0], spans[at][1] - _LAST_OFFSETS), spans[at][1], _LAST_OFFSETS) for at in left}
+        samples, unread = glance(cluster, tails, deadline)
+        times_ms |= {at: max((record.timestamp for record in tail.records), default=-1) for at, tail in samples.items()}
+        failures |= unread
+    return {at: at_ms for at, at_ms in times_ms.items() if at not in failures}, failures

@@ -95,8 +95,9 @@ def newest_records(
     cluster: Cluster, held: Mapping[TopicPartition, Range], deadline: Deadline, *, is_exhaustive: bool
 ) -> OffsetsAndTimestamps:
     """Return the first record with the largest timestamp of each partition. Where the broker names a marker or an
-    aborted record, the last records are compared, and with `is_exhaustive` all that can be newer than those. Without
-    `is_exhaustive`, a partition that cannot be read keeps the broker's answer."""
+    aborted record, or no record because the newest is above the high watermark, the last records are compared, and with
+    `is_exhaustive` all that can be newer than those. Without `is_exhaustive`, a partition that cannot be read keeps the
+    broker's answer."""
     answers = spots_at(cluster, held, MAX_TIMESTAMP, False, deadline)
     corrections = _Corrections({}, {})
     newest = corrections.records
@@ -132,6 +133,9 @@ def newest_records(
         }
         scan(spans, compare)
         ends, window = ends | {partition: span[0] for partition, span in spans.items()}, window * _GROWTH
+    # Only the last offsets, because a broker gives the same answer if no record has a timestamp.
+    unnamed = {key: held[key] for key in answers.found.keys() - named.keys() if held[key].first < held[key].end}
+    scan({key: (max(first, end - _LAST_OFFSETS), end) for key, (first, end) in unnamed.items()}, compare)
     if is_exhaustive:
         times_ms = {partition: record.timestamp_ms for partition, record in newest.items() if record != NO_RECORD}
         starts = list_offsets(cluster, times_ms, False, deadline) if times_ms else {}
