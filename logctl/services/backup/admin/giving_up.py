@@ -47,7 +47,8 @@ class GiveUpRequest(NamedTuple):
         if not (names := sorted(name for name in unfinished if matches(name, self.topics))):
             raise NotFound(
                 f"neither the store nor the journal has an unfinished restore of {', '.join(self.topics)}",
-                "`logctl cluster health` shows how to give up a restore that a topic's settings mark",
+                "`logctl cluster health` shows how to give up a restore that only a topic's settings mark, such as a "
+                "restore by release 0.6.0",
             )
         for name in names:
             check_may_lift(session.cluster, name, session.deadline)
@@ -63,7 +64,7 @@ class GiveUpRequest(NamedTuple):
         )
         warnings = tuple(
             f"topic {name} keeps its present records and settings, and its next backup replaces the earlier points in "
-            f"restores; check for interim settings with `logctl config get --topic {name}`"
+            f"restores; check for interim settings with `logctl config list --topic {name}`"
             for name in names
         )
         changes = tuple(Change(restored_resource(name), None, {BY_STEP: True}) for name in names)
