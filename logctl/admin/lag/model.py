@@ -6,7 +6,9 @@ The model sends no request and reads no clock, so the same samples always give t
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
@@ -24,8 +26,8 @@ if TYPE_CHECKING:
     from logctl.admin.lag.quotas import ReachedQuota
 
 
-_PAUSE: Final = 2
-"""A step that is so much longer than the step before means that the watcher could not reach the cluster."""
+_PAUSE: Final = 1.5
+"""A long step that is so much longer than the two steps before means that the watcher could not reach the cluster."""
 _IDLE: Final = (ALL_READ.word, ALL_READ.reason, 0.0, 0.0)
 """The verdict and rates of an idle group, which most groups of a shared cluster are at any time."""
 
@@ -48,7 +50,7 @@ class LagModel:
         self.limits = limits or LagLimits()
         self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
         self._looks = self.now_ms = 0
-        self._times_s = math.nan, math.nan
+        self._times_s = deque[float](maxlen=4)
         self.evidence: dict[str, LagEvidence] = {}
         self.unread: set[str] = set()
         """The groups with evidence that the latest sample lacks."""
@@ -61,8 +63,9 @@ class LagModel:
         For a group that the sample lacks, the time until its next sample counts at most in part."""
         self.now_ms, self._looks = now_ms, self._looks + 1
         self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
-        before_s, last_s = self._times_s
-        was_paused, self._times_s = at_s - last_s > _PAUSE * (last_s - before_s) + SHORT_GAP_S, (last_s, at_s)
+        self._times_s.append(at_s)
+        *usual_s, step_s = [later - earlier for earlier, later in pairwise(self._times_s)] or [0.0]
+        was_paused = step_s > max(SHORT_GAP_S, _PAUSE * max(usual_s, default=math.inf))
         absent, self.evidence = self.evidence, {}
         for lag in lags:
             if lag.group.kind != SHARE:

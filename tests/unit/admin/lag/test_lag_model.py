@@ -240,6 +240,13 @@ def test_a_group_is_judged_although_every_second_read_fails(rate, word):
     assert words[200] == word
 
 
+def test_the_longer_step_between_two_scrapers_is_no_outage():
+    model = LagModel()
+    for at_s in (0, 2, 60, 62, 120, 122, 180):
+        model.add(at_s, [lag := look(row(0, 0, at_s + 5))])
+    assert model.judge(lag).verdict.word == "stalled"
+
+
 def test_a_slow_consumer_keeps_its_verdict_across_an_outage():
     words = words_by_time(lambda at_s: row(0, 2 * at_s, 5 * at_s), lambda at_s: not 150 < at_s < 250)
     assert {word for at_s, word in words.items() if at_s >= 120} == {"falling-behind"}

@@ -176,6 +176,25 @@ def test_members_that_rejoin_after_an_outage_are_not_blamed(interval_s):
         assert (alarm_in(statement), alarm_in(watcher.single_run())) == (None, None)
 
 
+@pytest.mark.parametrize(("every_s", "outage_s"), [(10, 50), (20, 67), (30, 80)])
+def test_a_watcher_that_misses_few_samples_does_not_count_the_outage_as_a_rebalance(every_s, outage_s):
+    def rejoins(app):
+        app.habits, app.interval_s = LIBRDKAFKA, 1
+        app.start()
+        yield 305
+        app.is_frozen = True
+        yield outage_s
+        app.is_frozen, app.rebalancing_until_s = False, math.inf
+        yield 45
+        app.rebalance(0)
+
+    watcher = Watcher(rejoins, 0)
+    for at_s in range(every_s, 600, every_s):
+        watcher.play(every_s)
+        if not 305 < at_s <= 305 + outage_s:
+            assert [one.warnings for one in watcher._sampled(watcher.monitor, watcher.probes)] == [[]], at_s
+
+
 def test_a_stop_is_dated_by_the_last_commit():
     def stops(app):
         app.interval_s = 5
