@@ -148,7 +148,6 @@ def test_the_dashboard_shows_every_view(windows):
     run(windows, "logctl topic create visits")
     run(windows, "logctl record produce visits", stdin="Grüße\r\n".encode())
     run(windows, "logctl group reset Gäste --topic visits --to-earliest -y")
-    run(windows, "logctl cluster health")  # compiles the overview's modules, which would delay its login
     walk = windows_path(Path(__file__).with_name("walk_dashboard.py"))
     seen = json.loads(windows.python(walk, "prod", "visits", "Gäste").stdout)
 
