@@ -35,6 +35,9 @@ class Dialog(ModalScreen[Answer]):
         if self.closes_on_outside_click and is_outside and event.chain == 1:
             self.close()
 
-    async def on_resize(self) -> None:
-        """Textual arranges everything once more after the first paint; keys are handled in between."""
+    async def _on_resize(self, event: events.Resize) -> None:
+        """Let keys be handled before Textual arranges everything once more, and drop an outdated size. Each layout
+        sends the dialog another resize, so two waiting sizes would alternate for ever."""
         await asyncio.sleep(0)
+        if event.size != self.app.size:
+            event.prevent_default()

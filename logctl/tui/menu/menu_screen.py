@@ -62,7 +62,7 @@ class MenuScreen(Dialog[None]):
     def on_mount(self) -> None:
         self.refresh_from_store()
 
-    def on_resize(self) -> None:  # type: ignore[override]
+    def on_resize(self) -> None:
         self.refresh_from_store()
 
     def refresh_from_store(self) -> None:

@@ -5,6 +5,8 @@ from types import SimpleNamespace
 import pytest
 from support.replayed import replayed
 from support.waiting import wait_until
+from textual.events import Resize
+from textual.geometry import Size
 
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.common.errors import UsageError
@@ -13,6 +15,7 @@ from logctl.tui.control.global_actions import ACTIONS
 from logctl.tui.control.switching import SecretScreen
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.dialogs.ask_screen import AskScreen
+from logctl.tui.dialogs.text_screen import TextScreen
 from logctl.tui.sql.statement_screen import StatementScreen
 from logctl.tui.themes import chosen_theme
 from logctl.tui.view import named
@@ -40,6 +43,19 @@ def test_tabs_rows_titles_and_hints_follow_the_mouse():
         dash.wait_for("Members of shipping")
         click_on(dash, "? help")
         dash.wait_for("Every view")
+
+
+def test_a_dialog_settles_at_the_last_of_two_waiting_sizes():
+    def resize_twice():
+        for size in (Size(40, 10), Size(*SMALL)):
+            dash.app.screen.post_message(Resize(size, size))
+            dash.app.screen.call_later(list)  # keeps Textual from merging the two events
+
+    with replayed("topics", size=SMALL) as dash:
+        dash._on_loop(lambda: dash.app.push_screen(TextScreen("Note", ["a line"])))
+        dash.wait_for("a line")
+        dash._on_loop(resize_twice)
+        assert len(dash.text().splitlines()) == SMALL[1]
 
 
 @pytest.mark.parametrize(("key", "hint"), [("a", "esc close"), ("d", "esc back")])
