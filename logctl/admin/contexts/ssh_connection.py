@@ -138,7 +138,7 @@ class SshConnection:
         if self._through is not None:
             way = self._through._transport
             assert way is not None
-            return way.open_channel("direct-tcpip", address, ("127.0.0.1", 0), timeout=self._timeout_s)
+            return _JumpSocket(way.open_channel("direct-tcpip", address, ("127.0.0.1", 0), timeout=self._timeout_s))
         if self.host.ssh.proxy_command:
             self._proxy = ProxyProcess(self.host.ssh.proxy_command)
             return self._proxy.socket
@@ -213,6 +213,23 @@ class SshConnection:
             "add the SSH key to the agent with ssh-add, or name its file with IdentityFile in ~/.ssh/config or with "
             "`key:` in the inventory",
         )
+
+
+class _JumpSocket:
+    """A channel of a jump host that serves as the socket of the next connection.
+
+    paramiko expects that closing a socket cannot fail, but closing a channel writes to the jump host.
+    """
+
+    def __init__(self, channel: paramiko.Channel) -> None:
+        self._channel = channel
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._channel, name)
+
+    def close(self) -> None:
+        with suppress(loaded_paramiko().SSHException, EOFError, OSError):
+            self._channel.close()
 
 
 def forwarding_forbidden(ssh_host: RemoteHost, host: str, port: int) -> TunnelDown:

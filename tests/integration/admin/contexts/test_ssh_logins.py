@@ -199,6 +199,23 @@ def test_a_passphrase_serves_both_hosts_and_the_next_login(configure, server):
         route.connect("127.0.0.1", free_port(), 30)
 
 
+@pytest.mark.parametrize("use", [assert_carries, lambda route: close_tunnels()], ids=["connect", "close"])
+def test_a_write_is_the_first_to_meet_a_lost_jump_host(configure, server, monkeypatch, use):
+    sockets, connect = [], socket.create_connection
+    monkeypatch.setattr(socket, "create_connection", lambda *given: sockets.append(connect(*given)) or sockets[-1])
+    monkeypatch.setenv("PATH", "")  # paramiko alone
+    configure(f"{JUMP}\n{KEY}")
+    route = log_in()
+    [to_jump_host] = sockets
+    server.break_connections(signal.SIGSTOP)  # so that no read meets the end
+    try:
+        to_jump_host.shutdown(socket.SHUT_WR)
+        use(route)
+    finally:
+        server.break_connections()
+    assert to_jump_host.fileno() == -1
+
+
 @pytest.mark.parametrize("mode", [0o600, 0o644])
 def test_the_keys_and_jump_hosts_of_an_inventory_are_used(configure, server, tmp_path, mode):
     key = (tmp_path / ".ssh/key").rename(tmp_path / "ann's 100% key")
