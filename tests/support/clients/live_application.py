@@ -26,7 +26,10 @@ def report(error, message):
 
 
 def produce(bootstrap, first, *topics):
-    producer = Producer({"bootstrap.servers": bootstrap, "max.in.flight": 1})
+    # If a lagging broker denies a recreated topic that librdkafka has already seen, librdkafka refuses records for that
+    # topic until a periodic refresh, by default for five minutes (see its rd_kafka_topic_set_exists).
+    refresh = {"topic.metadata.refresh.interval.ms": 20_000}
+    producer = Producer({"bootstrap.servers": bootstrap, "max.in.flight": 1, **refresh})
     for number in itertools.count(int(first)):
         for topic in topics:
             with suppress(KafkaException):  # the topic is unknown
