@@ -53,6 +53,9 @@ def test_both_engines_leave_the_same_records(tmp_path: Path) -> None:
     def cleaned_to(topic: str) -> int:
         return read_offsets(RealDisk(), noted, []).get((topic, 0), 0)
 
+    def is_clean(topic: str) -> bool:
+        return cleaned_to(topic) == max(int(segment.stem) for segment in (shared.data / f"{topic}-0").glob("*.log"))
+
     with shared.apache() as peer:
         for topic in ("ours", "theirs"):
             create(peer.address, topic, 1, segment_bytes=str(1 << 20), min_cleanable_dirty_ratio="0.01")
@@ -62,8 +65,9 @@ def test_both_engines_leave_the_same_records(tmp_path: Path) -> None:
         whole = survivors(node.address, "ours")
         assert whole == survivors(node.address, "theirs")
         set_topic_config(node.address, "ours", "cleanup.policy", "compact")
-        wait_until(lambda: len(survivors(node.address, "ours")) < len(whole) // 2, "a compacted log")
+        wait_until(lambda: "ours-0 is compacted up to" in node.diary, "the end of the compaction")
         ours = survivors(node.address, "ours")
+    assert len(ours) < len(whole) // 2
     end = cleaned_to("ours")
     assert end > 0
     with shared.apache() as peer:
@@ -73,7 +77,8 @@ def test_both_engines_leave_the_same_records(tmp_path: Path) -> None:
         assert survivors(peer.address, "theirs") == ours
         write_transactions(peer.address, "lz4")
         write_transactions(peer.address, "none")
-        wait_until(lambda: cleaned_to("ours") > end, "a log that Apache Kafka has cleaned on")
+        wait_until(lambda: is_clean("ours") and is_clean("theirs"), "logs that are clean up to their active segments")
+        assert cleaned_to("ours") > end
         assert survivors(peer.address, "ours") == survivors(peer.address, "theirs")
     assert not shared.apache_complaints()
 
