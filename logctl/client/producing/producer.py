@@ -58,6 +58,7 @@ from logctl.client.producing.lanes import Batch, OpenLane, fill_open_batches, po
 from logctl.client.producing.partitioner import DEFAULT_PARTITIONER, Sticky, key_hashes, partition_for
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.security.route import TunnelDown
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import NewRecord, RecordRun
@@ -496,7 +497,7 @@ class Producer(BatchSender[Batch]):
         return kind(
             f"{where}: records could not be written within {self._options.timeout_s:g} s; {why}",
             self._trouble.hint
-            if isinstance(self._trouble, AdvertisedUnreachable)
+            if isinstance(self._trouble, AdvertisedUnreachable | TunnelDown)
             else "check the partition's leader and replicas with `logctl topic describe`",
         )
 

@@ -22,7 +22,10 @@ from support.waiting import wait_until
 from logctl.admin.contexts.ssh_tunnel import close_tunnels
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.client.deadline import Deadline
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
+from logctl.common.errors import Unreachable
+from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.xdist_group("tunnels")
 
@@ -138,6 +141,26 @@ def test_the_dashboard_survives_a_restart_of_sshd_and_logs_in_once(site):
         dash.press("2")
         dash.wait_for("after-the-restart")
     assert site.bastion.login_count == 1
+
+
+def test_a_producer_gives_the_hint_of_a_lost_tunnel(site, monkeypatch):
+    for name in ("_FIRST_BACKOFF_S", "_MAX_BACKOFF_S"):  # so that no second attempt is under way at the deadline
+        monkeypatch.setattr(f"logctl.client.producing.batch_sender.{name}", 600)
+    site.add_context("--ssh bastion")
+    logctl("topic create cut-off --partitions 1")
+    with resolve_connection(ClusterTarget()).client() as client:
+        producer = Producer(Cluster(client), "cut-off", ProduceOptions(timeout_s=5), now_ms=lambda: 0)
+        producer.open(Deadline(30))
+        site.bastion.crash()
+        try:
+            with pytest.raises(Unreachable):
+                Cluster(client).refresh(Deadline(30))
+            producer.add(NewRecord(None, b"late"), 1)
+            with pytest.raises(Unreachable, match="the SSH tunnel is down") as raised:
+                producer.flush()
+        finally:
+            site.bastion.start()
+    assert raised.value.hint == "check that `ssh bastion` logs in"
 
 
 def test_a_tunnel_with_a_jump_host_is_opened_again_without_asking_for_the_passphrase(site, ssh_folder):
