@@ -30,13 +30,13 @@ def described(bootstrap: str, application: str) -> dict[str, Any]:
     return item
 
 
-def shown_tasks(bootstrap: str, application: str) -> dict[str, dict[str, list[str]]]:
+def shown_tasks(item: dict[str, Any]) -> dict[str, dict[str, list[str]]]:
     return {
         f"{instance['client_id']}-{thread['name']}": {
             "active": thread["active_tasks"],
             "standby": thread["standby_tasks"],
         }
-        for instance in described(bootstrap, application)["instances"]
+        for instance in item["instances"]
         for thread in instance["threads"]
     }
 
@@ -70,14 +70,18 @@ def test_instances_threads_and_tasks_are_those_that_the_application_reports(boot
     config = {"num.standby.replicas": "1", "client.id": "left"}
     jvm.start("left", shop, "tasks", {**config, "num.stream.threads": "2"})
     jvm.start("right", shop, "tasks", {**config, "client.id": "right"})
+    item = {}
 
     def agree() -> bool:
         reported = {**jvm.threads("left"), **jvm.threads("right")}
         has_standby = any(tasks["standby"] for tasks in reported.values())
-        return len(reported) == 3 and has_standby and shown_tasks(bootstrap, "tasks") == reported
+        if len(reported) != 3 or not has_standby:
+            return False
+        # Kept, because a later description can fall into a follow-up rebalance, which hides the process ids.
+        item.update(described(bootstrap, "tasks"))
+        return shown_tasks(item) == reported
 
     wait_until(agree, "logctl to show the tasks of the instances", PATIENCE_S)
-    item = described(bootstrap, "tasks")
     assert (item["protocol"], item["instance_count"], item["thread_count"]) == ("classic", 2, 3)
     for instance, folder in zip(item["instances"], ("left", "right"), strict=True):
         assert instance["process_id"] in (jvm.folder / folder / "tasks" / "kafka-streams-process-metadata").read_text()
@@ -133,7 +137,7 @@ def test_the_dashboard_shows_an_application_and_opens_its_reset(bootstrap, jvm):
     run_to_the_end(bootstrap, jvm, shop, "a-dash", {})
     with dashboard(bootstrap, "streams") as dash:
         dash.wait_for("a-dash-totals-changelog")
-        assert "active tasks 0_0 0_1 1_0 1_1" in dash.wait_for("StreamThread-1")
+        assert "StreamThread-1" in dash.wait_for("active tasks 0_0 0_1 1_0 1_1")
         jvm.stop("a-dash")
         logctl(bootstrap, "group", "remove-members", "a-dash", "--all", "-y")
         dash.wait_for("a-dash  Stopped")
@@ -188,7 +192,11 @@ def test_an_application_of_the_streams_protocol_has_standby_tasks_answers_querie
         return jvm.query("modern", customer) == jvm.query("second", customer) in places
 
     wait_until(both_answer, "the active task and its standby task to have the same total", PATIENCE_S)
-    settles(lambda: shown_tasks(bootstrap, "modern") == jvm.threads("modern") | jvm.threads("second"), True, PATIENCE_S)
+    wait_until(
+        lambda: shown_tasks(described(bootstrap, "modern")) == jvm.threads("modern") | jvm.threads("second"),
+        "logctl to show the tasks of the instances",
+        PATIENCE_S,
+    )
     jvm.stop("modern")
     settles(lambda: jvm.query("second", customer), {"active": 2, "standby": [], "total": total}, PATIENCE_S)
     jvm.stop("second")
