@@ -17,7 +17,7 @@ from typing import Any
 from confluent_kafka import ShareConsumer
 from support.waiting import wait_until
 
-from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.client import Client, Lost, parse_addresses
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -37,12 +37,17 @@ class _Member:
         self._coordinators = Coordinators(Cluster(client))
 
     def beat(self, request: Any) -> Any:
-        """Send a heartbeat; the coordinator is looked up, and a loading one waited for."""
+        """Send a heartbeat; the coordinator is looked up, and a loading one waited for. As Kafka's clients do, the
+        member sends the heartbeat again if the coordinator stops before it answers."""
 
         def read(_: Any, response: Any) -> Iterable[GroupResult]:
             yield GroupResult(self.group, response.error_code, response.error_message, response)
 
-        answers = self._coordinators.ask([self.group], lambda names: request, read, Deadline(20.0))
+        deadline = Deadline(20.0)
+        while True:
+            answers = self._coordinators.ask([self.group], lambda names: request, read, deadline)
+            if deadline.expired or not isinstance(answers.failures.get(self.group), Lost):
+                break
         for failure in answers.failures.values():
             raise failure
         return answers.found[self.group]
