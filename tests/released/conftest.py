@@ -2,4 +2,6 @@
 
 import pytest
 
-pytest.register_assert_rewrite("released.since_f93c5efa", "released.since_v0_4_0", "released.since_v0_5_0")
+pytest.register_assert_rewrite(
+    "released.since_f93c5efa", "released.since_v0_4_0", "released.since_v0_5_0", "released.since_v0_6_0"
+)

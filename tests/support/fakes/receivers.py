@@ -32,9 +32,9 @@ class _Hook(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def webhook():
+def webhook(port=0):
     """Yield a server with `url`, `attempts` and `messages`. Set `status` to refuse, and clear `may_answer` to hang."""
-    with ThreadingHTTPServer(("127.0.0.1", 0), _Hook) as server:
+    with ThreadingHTTPServer(("127.0.0.1", port), _Hook) as server:
         server.messages, server.attempts, server.status, server.may_answer = [], [], 200, threading.Event()
         server.url = f"json://127.0.0.1:{server.server_port}/{TOKEN}?{_PATIENT}"
         server.may_answer.set()
