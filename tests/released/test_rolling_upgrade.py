@@ -1,4 +1,4 @@
-"""A running cluster of the last release is upgraded one node at a time, while clients work."""
+"""A running cluster of the commit fc9c3c0 is upgraded one node at a time, while clients work."""
 
 import json
 import stat
