@@ -90,4 +90,5 @@ def is_small_rate(bytes_per_s: float | None) -> bool:
 
 
 def small_rate_warning(name: str, bytes_per_s: float, what: str) -> str:
-    return f"{name} of {bytes_per_s:g} bytes per second practically stops {what}; is a unit missing, as in 10MiB?"
+    effect = f"{name} of {bytes_per_s:g} bytes per second practically stops {what}"
+    return f"{effect}; is a larger unit meant, as in 10MiB?"

@@ -86,7 +86,7 @@ def test_a_misspelt_user_is_named(logctl: Logctl, fresh: Fresh) -> None:
 def test_a_forgotten_unit_needs_a_confirmation(logctl: Logctl, fresh: Fresh) -> None:
     user = fresh("slow")
     refused = logctl("quota", "set", "--user", user, "producer_byte_rate=10", code=5)
-    assert "is a unit missing" in refused.err
+    assert "is a larger unit meant" in refused.err
     settles(lambda: limits(logctl, "--user", user), {})
     logctl("quota", "set", "--user", user, "producer_byte_rate=10", "-y")
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 10}})

@@ -350,7 +350,7 @@ def test_a_rate_that_stops_replication_needs_confirmation() -> None:
     plan = judged(ChangeSettings(BROKER, {name: "10"}), seen(config("a", "1")))
     assert plan.risk is Risk.DISRUPTIVE
     assert plan.warnings == (
-        f"{name} of 10 bytes per second practically stops replication; is a unit missing, as in 10MiB?",
+        f"{name} of 10 bytes per second practically stops replication; is a larger unit meant, as in 10MiB?",
     )
     assert judged(ChangeSettings(BROKER, {name: "10485760"}), seen(config("a", "1"))).risk is Risk.SAFE
 

@@ -148,7 +148,7 @@ def test_a_rate_of_a_few_bytes_is_doubted_and_needs_a_confirmation() -> None:
     plan = judged(ChangeQuota(ALICE, {"producer_byte_rate": 10.0}), seen(ALICE))
     assert plan.risk is Risk.DISRUPTIVE
     [warning] = plan.warnings
-    assert "is a unit missing" in warning
+    assert "is a larger unit meant" in warning
     assert judged(ChangeQuota(ALICE, {"request_percentage": 10.0}), seen(ALICE)).risk is Risk.SAFE
 
 
