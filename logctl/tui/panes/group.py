@@ -84,7 +84,7 @@ def lag_tables(store: ReadingStore, group: Item) -> Sequence[PaneTable]:
         *(listed(column._replace(spare=2)) for column in FIGURE_COLUMNS[:2] if any(map(figure_texts, partitions))),
         _lag_bar(partitions)._replace(style=verdict_style),
         listed(Column("VERDICT", lag_state), verdict_style),
-        listed(plain("CLIENT", "client_id", spare=2)),
+        listed(plain("CLIENT-ID", "client_id", spare=2)),
     ]
     of_members = [
         listed(plain("MEMBER", "client")),

@@ -33,7 +33,7 @@ _SKEWED_BYTES: Final = 1 << 20
 _FULL_SHARES: Final = ((0.95, ALERT), (0.85, WARNING))
 _BEHIND_MS: Final = 10_000
 """A node that lacks metadata of so long is marked: a controller without a broker cannot be fenced."""
-_PANE_FIELDS: Final = ("FREE", "REPLICAS", "ADDRESS", "RACK", "ROLES", "BUILD", "METADATA-LAG")
+_PANE_FIELDS: Final = ("FREE", "REPLICAS", "ADDRESS", "RACK", "ROLES", "BUILD", "METADATA-BEHIND")
 """The columns that a narrow table leaves out."""
 
 
@@ -166,7 +166,7 @@ def load_columns(brokers: Callable[[], Sequence[Item]], cells: int) -> list[Tabl
         return bar_column(title, share, lambda item: text(item[field]), cells, label_cells)
 
     disk = _disk_column(lambda item: item["used_share"], cells)
-    return [disk, relative("DATA", "size_bytes", size_text, 10), relative("LEADERS", "leaders", count_text, 3)]
+    return [disk, relative("SIZE", "size_bytes", size_text, 10), relative("LEADERS", "leaders", count_text, 3)]
 
 
 def _ids(argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
@@ -293,7 +293,7 @@ class Brokers(ResourceView):
             listed(columns["RACK"]._replace(spare=3)),
             listed(columns["ROLES"]._replace(spare=5)),
             figure(columns["BUILD"]._replace(spare=6), store, BUILDS.name),
-            listed(duration("METADATA-LAG", "quorum_lag_ms", wide=True)),
+            listed(duration("METADATA-BEHIND", "quorum_lag_ms", wide=True)),
         ]
 
     def _share_bytes(self, item: Item) -> float:

@@ -259,13 +259,13 @@ class Overview(ResourceView):
 
     def _broker_columns(self, width: int) -> Sequence[TableColumn]:
         return [
-            listed(plain("ID", "id", number=True)),
+            listed(plain("NODE", "id", number=True)),
             broker_state_column(),
             listed(plain("ADDRESS", "address", spare=3)),
             listed(plain("RACK", "rack", spare=4)),
             *broker_rate_columns(self.store, (0, 1)),
             *load_columns(self._brokers, max(4, min(20, (width - 104) // 4))),
-            listed(Column("ROLE", lambda item: "controller" if item["controller"] else "", spare=2)),
+            listed(Column("CONTROLLER", lambda item: "yes" if item["controller"] else "", spare=2)),
         ]
 
     def _topics(self) -> Sequence[Item]:
@@ -279,7 +279,7 @@ class Overview(ResourceView):
             writes_trend_column(self.store, spare=2),
             figure(size("SIZE", "size_bytes", spare=3), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
             figure(
-                plain("KEEPS", "retention", spare=4)._replace(key=retained_ms),
+                plain("RETENTION", "retention", spare=4)._replace(key=retained_ms),
                 self.store,
                 _TOPIC_FIGURES.name,
                 missing=NOT_READ,
@@ -303,8 +303,8 @@ class Overview(ResourceView):
             listed(plain("GROUP", "name"))._replace(least=10),
             listed(count("LAG", "total_lag")),
             lag_trend_column(self.store, verdict_style, spare=ESSENTIAL if width >= _TREND_FROM_CELLS else 1),
-            listed(TIME_LAG_COLUMN._replace(title="BEHIND", spare=2)),
-            listed(Column("STATE", lag_state, spare=ESSENTIAL), verdict_style),
+            listed(TIME_LAG_COLUMN._replace(spare=2)),
+            listed(Column("VERDICT", lag_state, spare=ESSENTIAL), verdict_style),
         ]
 
     def _changes_title(self) -> Line:
@@ -333,7 +333,7 @@ def _change_columns(width: int) -> Sequence[TableColumn]:
     return [
         listed(Column("WHEN", change_time, key=lambda change: change["at"]), lambda change: MUTED),
         listed(plain("STATE", "state"), change_style),
-        listed(Column("CHANGE", description_of, prose=True, field="description")),
+        listed(Column("WHAT", description_of, prose=True, field="description")),
         listed(plain("BY", "by", spare=1), lambda change: MUTED),
     ]
 

@@ -273,7 +273,7 @@ class Partitions(TopicPage):
             for column in (
                 size("SIZE", "size_bytes", spare=1),
                 count("END", "end_offset", spare=2),
-                count("FIRST", "first_offset", wide=True),
+                count("START", "first_offset", wide=True),
             )
         ]
         faults = faults._replace(text=lambda item: " + ".join(_worst_first(item)) or UNKNOWN, spare=ESSENTIAL, least=18)

@@ -90,7 +90,7 @@ def _rate_text(figures: Item) -> str:
 
 
 _RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=5)
-_RATE: Final = frequency("RATE", "records_per_s", spare=3)._replace(cell=_rate_text)
+_RATE: Final = frequency("WRITES", "records_per_s", spare=3)._replace(cell=_rate_text)
 _LAST_WRITE: Final = Column("LAST-WRITE", last_write_text)
 _RETENTION: Final = Column("RETENTION", _retention, value=retained_ms, spare=5, unit="ms")
 

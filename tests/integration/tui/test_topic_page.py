@@ -41,7 +41,7 @@ def node(tmp_path_factory):
 
 def test_topics_are_listed_with_records_rate_retention_and_readers(node):
     with dashboard(node.address, "topics", size=(240, 40)) as dash:  # the long name takes its room first
-        dash.wait_until(lambda: {row["RATE"] for row in dash.rows()} == {"0/s"}, "the rates")
+        dash.wait_until(lambda: {row["WRITES"] for row in dash.rows()} == {"0/s"}, "the rates")
         dash.press("down")
         screen = dash.wait_for("billing (no members)")
     assert re.search(r"orders +1 +1 .* 1,200 +0/s .*36500 d +1", screen)
