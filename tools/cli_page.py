@@ -87,6 +87,8 @@ finished run prints that run, also with `--dry-run`.
 
 `--sort` and `--filter` take the titles of columns, also those that only `-o wide` or CSV shows, and apply to every
 format. The dashboard's `/` takes the same terms. A row must match every term.
+`--columns` takes the same titles, for tables and CSV. Naming a column of a headline, as in
+`logctl group lag --columns group,topic,lag`, gives one table without headlines.
 
     logctl topic size --filter 'size>1GB !test' --sort -size
     logctl group lag --summary --filter 'lag=0 state=empty' -o name

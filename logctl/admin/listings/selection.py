@@ -1,4 +1,4 @@
-"""Applies --filter and --sort to a listing.
+"""Applies --columns, --filter and --sort to a listing. All three take the titles of `all_columns`, as CSV has them.
 
 Items that hold rows are flattened first, as in CSV: each row is joined with its item. The joined rows are filtered and
 sorted together, and each item then stands where its first row does.
@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Cell, Column, find_column, plain, titled
 from logctl.admin.listings.listing import Nested, View
-from logctl.admin.listings.order import in_order, sort_key
 from logctl.common.errors import UsageError
 
 _Row = Mapping[str, Any]
@@ -31,10 +30,8 @@ class SelectedRows(NamedTuple):
 def select_rows(view: View, terms: str, sort: str, *, names_only: bool = False) -> SelectedRows:
     """Filter and sort the rows. `sort`: a title, with '-' before it for descending order. `names_only`: the output will
     not show which of an item's rows have matched. Raises UsageError."""
-    nested, columns, rows, undecided = view.nested, view.columns, view.items, 0
+    nested, columns, rows, undecided = view.nested, all_columns(view), view.items, 0
     if nested is not None:
-        columns = joined_columns(nested, [*view.columns, *nested.item_columns, *nested.last_columns])
-        columns = [*columns[1:], columns[0]]
         rows = (
             {**(row or {}), _ITEM: item, _ROW: row, _NAME: item["name"]}
             for item in rows
@@ -48,6 +45,8 @@ def select_rows(view: View, terms: str, sort: str, *, names_only: bool = False) 
             _refuse_row_columns(view, nested, row_filter.titles)
         rows, undecided = row_filter.select(rows)
     if sort:
+        from logctl.admin.listings.order import in_order, sort_key
+
         rows = in_order(list(rows), sort_key(titled(columns, sort.removeprefix("-"))), sort.startswith("-"))
     return SelectedRows(rows, undecided)
 
@@ -55,7 +54,7 @@ def select_rows(view: View, terms: str, sort: str, *, names_only: bool = False) 
 def _refuse_row_columns(view: View, nested: Nested, titles: Sequence[str]) -> None:
     """Raise UsageError for a column of the rows: 'lag=0' would name each group that has one partition without lag."""
     for title in titles:
-        if find_column([*view.columns, *nested.last_columns], title):
+        if find_column(row_columns(view), title):
             own = ", ".join([nested.title, *(column.title for column in nested.item_columns)]).lower()
             raise UsageError(
                 f"the filter on {title} selects {nested.field}, but -o name prints {view.noun}",
@@ -63,8 +62,20 @@ def _refuse_row_columns(view: View, nested: Nested, titles: Sequence[str]) -> No
             )
 
 
-def joined_columns(nested: Nested, columns: Sequence[Column]) -> list[Column]:
-    """Return the item's name and the given columns, as columns of joined rows."""
+def row_columns(view: View) -> list[Column]:
+    """Return the columns of the view's table, which in a nested listing stands below an item's headline."""
+    return [*view.columns, *(view.nested.last_columns if view.nested else ())]
+
+
+def one_row_per_item(rows: Iterable[_Row]) -> list[_Row]:
+    """Return one of the joined rows of each item, in the order of the items' first rows."""
+    return list({id(both[_ITEM]): both for both in rows}.values())
+
+
+def all_columns(view: View) -> list[Column]:
+    """Return every column in the order of CSV. The columns read the rows that `select_rows` returns."""
+    if (nested := view.nested) is None:
+        return list(view.columns)
 
     def joined(column: Column) -> Column:
         part = _ITEM if column in nested.item_columns else _ROW
@@ -80,6 +91,7 @@ def joined_columns(nested: Nested, columns: Sequence[Column]) -> list[Column]:
             field=column.field if part == _ROW else "",
         )
 
+    columns = (*view.columns, *nested.columns, *nested.last_columns, *nested.last_item_columns)
     return [plain(nested.title, _NAME), *map(joined, columns)]
 
 

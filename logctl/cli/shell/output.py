@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column, UnknownColumnError, find_column, titled
 from logctl.admin.listings.listing import Nested, View
+from logctl.admin.listings.selection import all_columns, one_row_per_item, row_columns, select_rows, with_rows
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
 from logctl.common.errors import LogctlError, PartialFailure
 from logctl.common.system import console
@@ -60,6 +61,7 @@ def show(view: View, form: Format, *, headers: bool = True) -> None:
 def lay_out(view: View, layout: Layout) -> None:
     """Write the listing to stdout in the given layout, a large one in pieces: items that hold rows one by one, as they
     become known. Raises UsageError for a column that there is not."""
+    warn_of_unused_columns(layout)
     if layout.form is Format.JSON:
         view = selected(view, layout)
         for piece in _json_pieces(view.document()):
@@ -74,7 +76,7 @@ def lay_out(view: View, layout: Layout) -> None:
     nested = view.nested
     if view.empty and not (view.items or view.errors or view.lines) and layout == Layout() and sys.stdout.isatty():
         note(view.empty)
-    elif nested is None or layout.form not in (Format.TABLE, Format.WIDE):
+    elif nested is None or layout.form not in (Format.TABLE, Format.WIDE) or _names_item_column(view, layout):
         (write_data if layout.form is Format.CSV else write)(laid_out(view, layout, left_out))
     else:
         _write_blocks(view, nested, layout, left_out)
@@ -85,6 +87,12 @@ def lay_out(view: View, layout: Layout) -> None:
     if left_out:
         flush()
         note(f"-o wide also shows {', '.join(left_out)}")
+
+
+def warn_of_unused_columns(layout: Layout) -> None:
+    """Warn of --columns with a format that has no columns."""
+    if layout.columns and layout.form in (Format.JSON, Format.YAML, Format.NAME):
+        warn(f"--columns has no effect with -o {layout.form.value}; use -o csv for chosen columns")
 
 
 def _write_blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None]) -> None:
@@ -104,6 +112,8 @@ def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None
     UsageError for a column that there is not."""
     if layout.form is Format.CSV:
         return _csv_of(view, layout)
+    if layout.form in (Format.TABLE, Format.WIDE) and _names_item_column(view, layout):
+        return _joined_table(view, layout, left_out)
     view = selected(view, layout)
     if layout.form is Format.JSON:
         return as_json(view.document())
@@ -116,35 +126,49 @@ def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None
     if view.lines is not None and layout.form is Format.TABLE and not layout.columns:
         return "".join(f"{neutral_text(line)}\n" for line in view.lines)
     if view.nested is None:
-        return _table_of(_chosen(view, layout), view.items, layout, left_out)
+        return _table_of(_table_columns(view, layout), view.items, layout, left_out)
     return "\n".join(_blocks(view, view.nested, layout, left_out))
 
 
-def _chosen(view: View, layout: Layout) -> list[Column]:
-    """Return the columns that are asked for. Those of items that hold rows are for CSV: a table has the headline."""
-    csv = layout.form is Format.CSV
-    there_are = [*view.columns]
-    if view.nested is not None:
-        there_are += [*(view.nested.columns if csv else ()), *view.nested.last_columns]
-        there_are += view.nested.last_item_columns if csv else ()
+def _named_columns(view: View, layout: Layout) -> list[Column]:
+    """Return the columns that --columns names. Raises UsageError for an unknown title."""
+    columns = all_columns(view)
+    with _related_hint(view):
+        return [titled(columns, title) for title in layout.columns]
+
+
+def _names_item_column(view: View, layout: Layout) -> bool:
+    """Return whether --columns names a column that a table below a headline lacks. Raises UsageError."""
+    if not layout.columns:
+        return False
+    return not all(find_column(row_columns(view), column.title) for column in _named_columns(view, layout))
+
+
+def _table_columns(view: View, layout: Layout) -> list[Column]:
+    """Return the columns of a flat listing's table, or of the table below a headline."""
     if layout.columns:
-        with _related_hint(view):
-            return [titled(there_are, title) for title in layout.columns]
-    return [column for column in there_are if csv or layout.form is Format.WIDE or not column.wide]
+        return [titled(row_columns(view), title) for title in layout.columns]
+    return [column for column in row_columns(view) if layout.form is Format.WIDE or not column.wide]
+
+
+def _joined_table(view: View, layout: Layout, left_out: dict[str, None] | None) -> str:
+    """Format a nested listing as one table without headlines. If no column of the rows is named, an item has one
+    line."""
+    columns, rows = _named_columns(view, layout), _selected_rows(view, layout)
+    if not any(find_column(row_columns(view), column.title) for column in columns):
+        rows = one_row_per_item(rows)
+    return _table_of(columns, rows, layout, left_out)
 
 
 def selected(view: View, layout: Layout) -> View:
     """Return the view with the layout's filter and sort applied."""
     if not (layout.sort or layout.terms):
         return view
-    from logctl.admin.listings.selection import with_rows
-
     view = with_rows(view, _selected_rows(view, layout))
     return view._replace(plain=None, lines=None, empty="no row matches the filter") if layout.terms else view
 
 
 def _selected_rows(view: View, layout: Layout) -> Iterable[Mapping[str, Any]]:
-    from logctl.admin.listings.selection import select_rows
     from logctl.admin.listings.wording import counted
 
     with _related_hint(view):
@@ -174,7 +198,7 @@ def shows_details(layout: Layout) -> bool:
 
 
 def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None] | None) -> Iterator[str]:
-    columns = _chosen(view, layout)
+    columns = _table_columns(view, layout)
     details = nested.details if nested.always_details or shows_details(layout) else None
     headline_of = nested.terminal_headline if nested.terminal_headline and sys.stdout.isatty() else nested.headline
     earlier_rows = 0
@@ -195,11 +219,11 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
 
 
 def _csv_of(view: View, layout: Layout) -> str:
-    from logctl.admin.listings.selection import joined_columns
-
-    columns = _chosen(view, layout)
-    if view.nested is not None:
-        columns = joined_columns(view.nested, columns)
+    """Format the listing as CSV. A row of a nested listing begins with its item's name, unless --columns gives the name
+    another place."""
+    columns = _named_columns(view, layout) or all_columns(view)
+    if view.nested is not None and not find_column(columns, view.nested.title):
+        columns.insert(0, all_columns(view)[0])
     return as_csv(columns, _selected_rows(view, layout), layout.headers)
 
 

@@ -32,6 +32,7 @@ def watch(
     what the first look raises."""
     interval_s = parse_duration_s(interval)
     show = _redraw if sys.stdout.isatty() and layout.form in (Format.TABLE, Format.WIDE) else _print
+    output.warn_of_unused_columns(layout)
     view = look()
     try:
         while True:
