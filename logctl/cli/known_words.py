@@ -50,6 +50,24 @@ _ACL_LISTS: Final = ("--topic", "--group", "--transactional-id", "--operation", 
 _LIMITS: Final = ("producer-byte-rate", "consumer-byte-rate", "request-percentage", "controller-mutation-rate")
 _BY_TOPIC: Final = _use("reassign plan --topic TOPIC --to-brokers LIST")
 _TRIM: Final = _use("topic trim TOPIC:PARTITION --before-offset OFFSET")
+_OFFSET: Final = ByValue(
+    {
+        r"(json|yaml|csv|raw|value)": r"--output \1",
+        r"(start|beginning|-?\d+|@\d{13})(:end)?": r"--from \1",
+        r"@-(\d+[smh])(:end)?": r"--from \1",
+        r"(\d+)[:-](\d+)": r"--from \1 --to \2",
+        r":end|earliest|oldest": "--from beginning",
+        r"end|latest|newest": "--from end --follow",
+    },
+    Advice("give the range with --from POSITION and --to POSITION: beginning, end, an offset or a time"),
+)
+_PARTITION_FAULTS: Final = {
+    "--under-replicated": "--under-replicated-partitions",
+    "--under-min-isr": "--under-min-isr-partitions",
+    "--at-min-isr": "--at-min-isr-partitions",
+    "--offline": "--unavailable-partitions",
+}
+"""An option of `partition list` -> the option of `topic describe` for the same fault."""
 
 _ROWS: Final[dict[str, Meaning]] = {
     # Nouns.
@@ -90,23 +108,15 @@ _ROWS: Final[dict[str, Meaning]] = {
     "consume": "record consume",
     "consume -b": ByValue({r"([^-].*:\d+)": r"-b \1"}, "--from-beginning"),
     "consume -p|--partitions": _each("--partition"),
+    "consume -o": _OFFSET,
+    "consume -f": ByValue({r"(.*%.*)": r"--format \1"}),
     "produce": "record produce",
     "produce -H|--header": ByValue({r"([^:=]+):(.*)": r"--header \1=\2"}),
     "produce --null-value": ByValue({r"([^-].*)": r"--null-value \1"}, "--value= --null-value="),
     "topic consume": "record consume",
     "topic consume -p|--partitions": _each("--partition"),
     "topic consume -n|--num": ByValue({"0": ""}),
-    "topic consume -o|--offset": ByValue(
-        {
-            r"(json|yaml|csv|raw|value)": r"--output \1",
-            r"(start|beginning|-?\d+|@\d{13})(:end)?": r"--from \1",
-            r"@-(\d+[smh])(:end)?": r"--from \1",
-            r"(\d+)[:-](\d+)": r"--from \1 --to \2",
-            r":end": "--from beginning",
-            r"end": "--from end --follow",
-        },
-        Advice("give the range with --from POSITION and --to POSITION: beginning, end, an offset or a time"),
-    ),
+    "topic consume -o|--offset": _OFFSET,
     "topic consume -f|--format": ByValue(
         {
             r"((?:[^%]|%[tpok](?!\{))*)%v([^%{]*)": r"--format \1%s\2",
@@ -138,7 +148,12 @@ _ROWS: Final[dict[str, Meaning]] = {
     ),
     "topic create|alter --retention-ms": ByValue({r"(-?\w+)": r"--config retention.ms=\1"}),
     "topic create|alter --rf|--replication": "--replication-factor",
-    "topic describe --under-replicated": "--under-replicated-partitions",
+    **{f"topic describe {short}": long for short, long in _PARTITION_FAULTS.items()},
+    **{f"partition list {long}": short for short, long in _PARTITION_FAULTS.items()},
+    **{
+        f"topic list {short}|{long}": _use(f"topic describe {long}", f"partition list {short}")
+        for short, long in _PARTITION_FAULTS.items()
+    },
     "compact run|start|now|force": "compact trigger",
     "compact list|describe": "compact status",
     "compaction": "compact",
@@ -240,7 +255,9 @@ _ROWS: Final[dict[str, Meaning]] = {
     "quota alter|add|create": "quota set",
     **{f"quota set --{name}": ByValue({r"(\d.*)": rf"{name.replace('-', '_')}=\1"}) for name in _LIMITS},
     "quota set --add": "--add-config",
-    "quota set --delete|--delete-config": _use("quota unset LIMIT"),
+    "quota set --delete|--delete-config": Advice(
+        "set limits with `logctl quota set LIMIT=VALUE`, and remove limits separately with `logctl quota unset LIMIT`"
+    ),
     "quota set|unset|list|describe --name": ByValue({r"(user|client-id|ip)=(.+)": r"--\1 \2"}, separator=","),
     "quota set|unset|list|describe --default": ByValue({r"(user|client|ip)(-id)?": r"--\1-defaults"}),
     "user update": "user alter",
@@ -252,6 +269,13 @@ _ROWS: Final[dict[str, Meaning]] = {
     "rebalance|balance": _use("reassign plan --balance bytes", "partition elect --preferred --all"),
     "reassign generate": _BY_TOPIC,
     "leader-election": _use("partition elect"),
+    "leader|leaders elect|election": "partition elect",
+    "elect leader|leaders": "partition elect",
+    "leader|leaders transfer|move": "partition transfer-leader",
+    "leader|leaders": _use("partition elect --preferred --all", "partition transfer-leader", "partition list"),
+    "broker|brokers|node config|configs": _use(
+        "config get --broker BROKER SETTING", "config list --broker BROKER", "config set --broker BROKER NAME=VALUE"
+    ),
     "cluster metadata|status|describe": "cluster info",
     "cluster info --print-brokers|--print-cluster": Unneeded(takes_value=False),
     "cluster brokers|nodes decommission": "node decommission",
@@ -362,6 +386,21 @@ KNOWN_LINES: Final = {
     "topic list|ls -r|--regex=REGEX": "topic list --filter re:^(REGEX)$",
     "topic alter TOPIC --append=SETTING": "config append --topic TOPIC SETTING",
     "topic alter TOPIC --subtract=SETTING": "config subtract --topic TOPIC SETTING",
+    **{
+        f"topic list|ls {topic} {short}|{long}": f"topic describe {topic} {long}"
+        for short, long in _PARTITION_FAULTS.items()
+        for topic in ("", "TOPIC")
+    },
+    **{
+        f"{noun} config|configs {verb} ID {slots}": f"config {meant} {option} ID {rest}"
+        for noun, option in (("broker|brokers|node", "--broker"), ("topic", "--topic"))
+        for verb, slots, meant, rest in (
+            ("get", "SETTING", "get", "SETTING"),
+            ("get|list|describe|show", "", "list", "--all"),
+            ("set", "SETTING", "set", "SETTING"),
+            ("set", "NAME VALUE", "set", "NAME=VALUE"),
+        )
+    },
     "topic config|configs TOPIC": "config list --topic TOPIC --all",
     "topic lag|consumers|groups TOPIC": "group lag --topic TOPIC",
     "delete records TOPIC -p|--partition=NUMBER --offset=OFFSET": "topic trim TOPIC:NUMBER --before-offset OFFSET",
@@ -382,7 +421,7 @@ KNOWN_LINES: Final = {
         for verb in ("reset", "delete-offsets")
     },
     "acl grant -p|--principal=NAME --deny": "acl grant --deny-principal NAME",
-    "quota alter --delete=LIMIT": "quota unset LIMIT",
+    f"quota alter --delete=LIMIT !--add|--add-config|--{'|--'.join(_LIMITS)}": "quota unset LIMIT",
     "cluster config set NAME VALUE": "config set --broker-defaults NAME=VALUE",
     "alter broker ID -c|--config=SETTING !-v": "config set --broker ID SETTING",
     "alter partition TOPIC NUMBER -r|--replicas=BROKERS !-v": "reassign move TOPIC:NUMBER --to BROKERS",
