@@ -138,19 +138,33 @@ def get(
     named = _selected(**selection)
     found, failures = _described(session, named)
     items = []
+    remarks = []
     for entity, configs in found.items():
         known = {config.name: config for config in configs}
         for name in dict.fromkeys(names):
             if name in known:
                 items.append(setting_item(entity, known[name]))
+                if known[name].value is None and not known[name].sensitive:
+                    remarks.append(_unset_remark(entity, known[name], known))
             elif entity != ALL_BROKERS or named.every is None:  # the common defaults have only what was set there
                 failures[f"{entity}: {name}"] = _unknown(entity, name, known)
     if not items and failures:
         raise next(iter(failures.values()))
-    view = _shown(items, failures, several=len(found) + len(failures) != 1)
+    view = _shown(items, failures, several=len(found) + len(failures) != 1)._replace(footnotes=remarks)
     if len(items) == 1 and not failures:
         return view._replace(plain="(not shown)" if items[0]["sensitive"] else items[0]["value"] or "")
     return view
+
+
+def _unset_remark(entity: Entity, config: Config, known: Mapping[str, Config]) -> str:
+    """Say that a setting has no value, and name the setting that applies in its place, if there is such a setting."""
+    from logctl.admin.configs.inheritance import OTHER_UNITS
+
+    in_other_units = [name for name in OTHER_UNITS if f"{name.rpartition('.')[0]}.ms" == config.name]
+    others = [(name, value) for name, value, _ in config.layers]
+    others += [(name, known[name].value) for name in in_other_units if name in known]
+    instead = next((f"; {name}={value} applies instead" for name, value in others if value is not None), "")
+    return f"{config.name} is not set for {entity}{instead}"
 
 
 def _described(session: Session, named: Named) -> tuple[dict[Entity, list[Config]], dict[str, LogctlError]]:

@@ -86,6 +86,11 @@ def test_a_broker_s_setting_comes_before_that_of_all_brokers(own_node: Logctl) -
     assert logctl("config", "get", "--broker", "1", "log.retention.ms").out == "7000\n"
 
 
+def test_an_unset_setting_names_the_setting_that_applies(logctl: Logctl) -> None:
+    remark = "log.roll.ms is not set for broker 1; log.roll.hours=168 applies instead\n"
+    assert logctl("config", "get", "--broker", "1", "log.roll.ms") == (0, "\n", remark)
+
+
 def test_apaches_spelling_is_accepted(logctl: Logctl, topic: str) -> None:
     entity = ("--entity-type", "topics", "--entity-name", topic)
     assert logctl("config", "set", *entity, "retention.ms=5", "-y").code == 0
