@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.common.files.properties import escaped
-from logctl.local.systemd import service_unit, unit_word
+from logctl.local.systemd import command_words, service_unit, unit_command, unit_word
 
 FILES: Final = ("executable", "settings", "unit")
 """The files of `NodePlaces` whose digests are the state of a machine."""
@@ -121,8 +120,7 @@ class EngineFlags(NamedTuple):
     @classmethod
     def in_command(cls, command: str) -> EngineFlags:
         """Of a unit's ExecStart."""
-        words = shlex.split(command.replace("\\\n", " "))
-        return cls.in_words([word.replace("%%", "%").replace("$$", "$") for word in words])
+        return cls.in_words(command_words(command))
 
     def words(self) -> list[str]:
         words = ["--engine", "apache"] if self.engine == "apache" else []
@@ -137,7 +135,7 @@ class EngineFlags(NamedTuple):
 def start_command(host: RemoteHost, python: str) -> str:
     """A unit's ExecStart without engine flags. `python`: the interpreter of the machine."""
     places = places_of(host)
-    return " ".join(map(unit_word, [python, places.executable, "node", "start", "--config", places.settings]))
+    return unit_command(python, [places.executable, "node", "start", "--config", places.settings])
 
 
 def unit_text(host: RemoteHost, python: str, run_as: str, flags: EngineFlags) -> str:
