@@ -177,8 +177,6 @@ _ROWS: Final[dict[str, Meaning]] = {
     "record consume --read-committed": "--isolation read_committed",
     "record consume -r|--regex": Advice("use --include REGEX in place of the topic's name"),
     "record consume --tail": Advice("use --from -N for the last N records of each partition"),
-    "record consume --since|--from-timestamp": "--from",
-    "record consume --until|--to-timestamp": "--to",
     "record consume -k|--print-key|--print-keys": "--print key",
     "record consume -t|--print-timestamps": "--print timestamp",
     "record consume --print-headers": "--print headers",

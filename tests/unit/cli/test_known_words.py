@@ -43,7 +43,7 @@ def parse(calls: list[Any]) -> Parse:
     ("given", "meant"),
     [
         ("broker list", "node list"),
-        ("consume t --since 1h --until 5m -e", "record consume t --from 1h --to 5m"),
+        ("consume t --since 1h --until 5m -e", "record consume t --since 1h --until 5m"),
         ("consume t -b -k -t -b a:1", "record consume t --from-beginning --print key --print timestamp -b a:1"),
         ("consume t -p 0 -o 0 -e -f '%k %s'", "record consume t -p 0 --from 0 --format '%k %s'"),
         ("consume -f t -o json", "record consume t --follow -o json"),
