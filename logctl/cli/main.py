@@ -21,6 +21,7 @@ from logctl.admin.plugins import service_commands
 from logctl.cli.posix_commands import check_system
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import as_json_line, fail, flush, stdout, write_data
+from logctl.cli.shell.repeats import check_repeats_in
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
 from logctl.common.errors import LogctlError, OperationFailed
 
@@ -274,6 +275,7 @@ def _invoke(arguments: list[str]) -> int:
         program = " ".join(["logctl", *arguments[: len(arguments) - len(words)]])
         command: Any = typer.main.get_command(build(words))
         _list_whole_sentences(command)
+        check_repeats_in(command)
         if "--help" in words or "-h" in words:
             from logctl.cli.help_screens import arrange_help
 

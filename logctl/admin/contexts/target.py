@@ -233,6 +233,9 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
         context = contexts.named(contexts.current) if contexts.current else None
     given, more_warnings = of_context(context) if context is not None else ([], [])
     named = target.bootstrap
+    if named and address_in(flags) not in ("", named):
+        source = BOOTSTRAP_VARIABLE if named == os.environ.get(BOOTSTRAP_VARIABLE) else "--bootstrap-server"
+        warnings.append(f"-X bootstrap.servers has no effect, because {source} names the cluster: {named}")
     if not named and context is not None and not address_in(flags):
         named = context.bootstrap_servers
     elif context is not None and named and named == os.environ.get(BOOTSTRAP_VARIABLE):

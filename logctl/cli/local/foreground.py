@@ -110,8 +110,9 @@ def _quick_up(flags: Flags) -> int | None:
 
 
 def _read(words: list[str], known: dict[str, str], switches: dict[str, str] | None = None) -> Flags | None:
-    """The flags, or None when there is anything but known flags, each with its value (switches have none)."""
+    """Return the flags. Return None for an unknown word, a missing value, and a repeated flag or setting."""
     flags = Flags()
+    seen: set[str] = set()
     while words:
         if switches and words[0] in switches:
             flags = flags._replace(**{switches[words.pop(0)]: True})  # type: ignore[arg-type]  # a switch is a bool
@@ -120,6 +121,10 @@ def _read(words: list[str], known: dict[str, str], switches: dict[str, str] | No
         if name not in known or not (equals or words) or (equals and not name.startswith("--")):
             return None
         value = value if equals else words.pop(0)
+        subject = value.partition("=")[0].strip() if known[name] == "settings" else name
+        if subject in seen:
+            return None
+        seen.add(subject)
         if known[name] == "settings":
             flags = flags._replace(settings=(*flags.settings, value))
         else:

@@ -36,6 +36,7 @@ import typer
 
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.listings.listing import Listing, View
+from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import needs_broker, service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
@@ -220,6 +221,8 @@ def changing(command: Callable[..., Operation | Unresolved]) -> Command:
 
         flags = _change_flags(common)
         flags = flags._replace(yes=flags.yes or common["execute"])
+        if common["plan_file"] is not None:
+            _warn_of_arguments_beside_plan(common["place"], own.keys() - {"data"})
         with connected(target_of(common, own.get("data")), common["timeout"]) as session:
             if common["plan_file"] is not None:
                 return carry_out_file(session, common["plan_file"], flags)
@@ -228,6 +231,26 @@ def changing(command: Callable[..., Operation | Unresolved]) -> Command:
     decorated = with_flags(command, _CHANGING, run)
     decorated.changes = True  # type: ignore[attr-defined]
     return decorated
+
+
+def _warn_of_arguments_beside_plan(place: Any, names: Collection[str]) -> None:
+    """Warn of those of the named parameters that the command line has: the plan's file decides what is changed."""
+    typed = [
+        parameter.opts[0] if parameter.param_type_name == "option" else parameter.human_readable_name.strip("[].")
+        for parameter in place.command.params
+        if parameter.name in names and _is_typed(place, parameter.name)
+    ]
+    if typed:
+        verb = "has" if len(typed) == 1 else "have"
+        output.warn(
+            f"{join_names(typed, len(typed))} {verb} no effect with --plan: the file alone says what is changed"
+        )
+
+
+def _is_typed(place: Any, name: str) -> bool:
+    """Return whether the command line has the parameter; an environment variable or a default does not count."""
+    source = place.get_parameter_source(name)
+    return source is not None and source.name == "COMMANDLINE"
 
 
 class CommonOptions(NamedTuple):
@@ -262,8 +285,7 @@ def starting(command: Callable[..., int | None]) -> Command:
     """Decorate a command that starts nodes, as a change or by itself: (StartingOptions, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
-        sources = {name: common["place"].get_parameter_source(name) for name in common if name != "timeout"}
-        typed = frozenset(name for name, source in sources.items() if source and source.name == "COMMANDLINE")
+        typed = frozenset(name for name in common if name != "timeout" and _is_typed(common["place"], name))
         flags = _change_flags(common)._replace(yes=common["yes"] or common["execute"])
         options = CommonOptions(target_of(common), common["timeout"], flags)
         return command(StartingOptions(options, common["plan_file"], typed), **own)

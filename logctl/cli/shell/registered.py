@@ -26,6 +26,7 @@ from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entr
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import Command, ReadMode, changing, polling
 from logctl.cli.shell.exits import Exit
+from logctl.cli.shell.repeats import OTHER_SPELLING
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -198,7 +199,6 @@ def _parameters(field: ChangeArgument) -> Iterator[inspect.Parameter]:
     yield _parameter(field.name, Annotated[kind, shown], default)
     if field.about.also:
         hidden = typer.Option(*field.about.also, metavar=field.about.value or None, hidden=True)
-        kind = list[str] | None if field.type is str else kind  # a second name is refused, not taken for the first
         yield _parameter(_also(field), Annotated[kind, hidden], False if field.type is bool else None)
 
 
@@ -218,23 +218,21 @@ def _metavar(field: ChangeArgument) -> str:
 
 
 def _also(field: ChangeArgument) -> str:
-    return f"{field.name}_also"
+    return f"{field.name}{OTHER_SPELLING}"
 
 
 def _value(field: ChangeArgument, given: dict[str, Any]) -> Any:
-    """Take the argument out of what Typer gives. Raises UsageError when it was given twice, with different values."""
+    """Take the argument out of what Typer gives. Raises UsageError when a positional argument and its flag have
+    different values. The parser has already merged the spellings of an option."""
     value, also = given.pop(field.name), given.pop(_also(field), None)
-    if field.type is str and also:
-        value, *more = dict.fromkeys([*([] if value == field.default else [value]), *also])
-        also = more[0] if more else None
     if _is_absent(also) or also == value:
         return value
-    if _is_absent(value):
+    if _is_absent(value) or value == field.default:
         return also
-    if field.type in _REPEATED and (field.about.also_adds or not field.positional):
+    if field.type in _REPEATED and field.about.also_adds:
         return [*value, *also]
     first, second = (argument[0] if isinstance(argument, list) else argument for argument in (value, also))
-    shown = (field.about.value or field.name.upper()) if field.positional else field.option
+    shown = field.about.value or field.name.upper()
     raise UsageError(f"two different values were given for {shown}: {first} and {second}")
 
 
