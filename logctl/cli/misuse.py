@@ -46,6 +46,8 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
             if moved := _with_command_first(path, words[len(path) :]):
                 return moved
             hint = _for_option_of_group(path, words[len(path) :])
+    elif path == ["record", "consume"] and getattr(getattr(error, "param", None), "opts", [""])[0] == "-o":
+        hint = "-o selects the output format; to start at an offset, use --from OFFSET"
     usage = _usage_clause(context) if unknown or type(error).__name__ == "NoSuchOption" else ""
     raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage{usage}")
 

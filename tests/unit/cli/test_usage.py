@@ -60,6 +60,7 @@ NOWHERE = "127.0.0.1:1"
             "'soon' is not a position",
             "for a position in a partition, write beginning, end, an offset",
         ),
+        (["record", "consume", "a", "-o", "0"], "Invalid value for '-o'", "-o selects the output format; to start at"),
         (["record", "consume", "a", "-f", "--to", "3"], "--follow cannot be combined with --to", ""),
         (
             ["record", "consume", "a", "--format", "%q"],
