@@ -9,11 +9,12 @@ from typing import Annotated
 
 import typer
 
-from logctl.cli.shell.output import note
+from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.prompts import ask_unseen
 from logctl.common.errors import UsageError
 from logctl.common.system import console
 from logctl.common.system.posix_only import require_posix
+from logctl.common.unused_options import warn_of_unused
 
 Context = Annotated[
     str | None,
@@ -141,6 +142,8 @@ def dash_command(
             raise UsageError("--replay cannot be combined with --demo or --record", "leave out --demo and --record")
         from logctl.tui.run import replay as play
 
+        of_records = {"--mask": masks, "--registry": registry, "--connect": connect, "--schema": schema}
+        warn_of_unused(warn, "with --replay, which shows the recording as it is", of_records)
         play(replay, view, about)
         return
     properties = _properties(masks or (), registry, connect, schema)

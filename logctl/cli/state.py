@@ -17,6 +17,7 @@ from logctl.cli.shell.options import Output, Verbose
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
 from logctl.common.errors import UsageError
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -103,6 +104,8 @@ def export_command(
 
     patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
     scope, everything = export_scope(kind, patterns | {"schemas": subject, "connectors": connector})
+    if scope.of("acls") is None:
+        warn_of_unused(output.warn, "in an export without ACLs", {"--fold-acls": fold_acls})
     exported = export_state(session, owner, scope, as_far_as_offered=everything)
     _print_export(exported.with_folded_acls() if fold_acls else exported, form)
 

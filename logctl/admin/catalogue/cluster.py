@@ -31,6 +31,7 @@ from logctl.admin.nodes.listing import ids_text
 from logctl.admin.quotas.client_listing import CLIENTS, ListedClient
 from logctl.client.names import is_internal
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -231,6 +232,9 @@ def health(
         raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
     if fail_on and session.watched:
         raise UsageError("--fail-on sets the exit code of a single run", "leave out --watch or --fail-on")
+    if checks and "open-transactions" not in checks:
+        given = {"--transaction-age": transaction_age != "5m"}
+        warn_of_unused(session.front_end.warn, "without the check open-transactions", given)
     limits = HealthThresholds(full_share=full / 100, transaction_ms=round(parse_duration_s(transaction_age) * 1000))
     return HealthRounds(checks, limits, waits=wait, fails_on_warning=fail_on is not None).look
 

@@ -35,6 +35,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.timeline.listing import GROUP_HISTORY
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -194,6 +195,7 @@ def describe(
 
         return descriptions_with_lag(session, _selection(groups, named, state, kind), view, batch_jobs)
 
+    _warn_if_named(session, all_groups, groups or named)
     found = _describe(session, groups, named, state, kind)
     statuses = read_statuses(session.cluster, {group.name: group for group in found.groups}, session.deadline)
     expiries = {}
@@ -219,6 +221,7 @@ def members(
 
     Replaces kafka-consumer-groups --describe --members --verbose.
     """
+    _warn_if_named(session, all_groups, groups or named)
     found = _describe(session, groups, named, state, kind)
     items = [
         {"name": member.member_id, "group": group.name, **member_item(member)}
@@ -227,6 +230,11 @@ def members(
     ]
     view = MEMBERS.view(items, found.failures, cluster_id=found.cluster_id)
     return view._replace(columns=with_tasks(view.columns)) if items and all(item["tasks"] for item in items) else view
+
+
+def _warn_if_named(session: Session, all_groups: bool, names: tuple[str, ...]) -> None:
+    if names:
+        warn_of_unused(session.front_end.warn, "with the name of a group", {"--all-groups": all_groups})
 
 
 def _describe(
@@ -305,6 +313,7 @@ def lag(
     from logctl.admin.health.causes.mutes import batch_jobs
     from logctl.admin.lag.report import lag_poller
 
+    _warn_if_named(session, all_groups, groups or named)
     limits = alerts(lag, time_lag, fail_on)
     if time_lag is not None and time is False:
         raise UsageError("--time-lag needs the ages that --no-time leaves out", "leave out --no-time")

@@ -125,6 +125,8 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     operation = moves.operation
     assert isinstance(operation, Reassign)
     operation.check()
+    for sentence in operation.goal.unused_warnings() if operation.goal else ():
+        session.front_end.warn(sentence)
     schedule, report = operation.previewed(session)
     report["gates"] = [{"gate": closed.gate, "sentence": closed.sentence} for closed in schedule.closed]
     if save is not None:

@@ -26,6 +26,7 @@ from logctl.admin.transactions.listing import (
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.patterns import unmatched_regex
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -79,6 +80,8 @@ def list_(
     from logctl.admin.transactions.states import checked_states, select_transactions
     from logctl.client.admin.transactions import OPEN_STATES, Wanted
 
+    if longer_than is not None:
+        warn_of_unused(session.front_end.warn, "with --duration-longer-than", {"--duration-filter": duration_filter})
     longer_ms = duration_filter if longer_than is None else _milliseconds(longer_than)
     if longer_ms is not None and not state:
         state = OPEN_STATES  # brokers measure from the start of an id's last transaction, also after its end
@@ -184,6 +187,8 @@ def find_hanging_(
     """
     from logctl.admin.transactions.producers import find_hanging
 
+    if max_timeout is not None:
+        warn_of_unused(session.front_end.warn, "with --max-transaction-timeout", {"--older-than": older_than != "15m"})
     older_ms = _milliseconds(older_than) if max_timeout is None else max_timeout * 60_000
     places, failures = _places(session, topics, named, partitions, broker)
     now_ms = int(time.time() * 1000)

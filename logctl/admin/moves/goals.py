@@ -25,6 +25,7 @@ from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.client.names import check_name, legal
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, is_pattern, matches, refuse_regexes, require_matches
+from logctl.common.unused_options import unused
 
 SELECTED: Final = "*"
 """In `MoveGoal.factors`: every topic that `topics` selects."""
@@ -163,6 +164,13 @@ class MoveGoal(NamedTuple):
         if not self.topics:
             return set(snapshot.topics)
         return {name for name in snapshot.topics if matches(name, self.topics) and not matches(name, self.pinned)}
+
+    def unused_warnings(self) -> tuple[str, ...]:
+        """Return the warning about a tolerance where the goal has no shares."""
+        if self.by or self.leaders or self.to_brokers:
+            return ()
+        is_given = self.tolerance_percent != MoveGoal().tolerance_percent
+        return unused("without --balance, --leaders or --to-brokers", {"--tolerance": is_given})
 
     def pattern_warnings(self, snapshot: Snapshot) -> list[str]:
         """Return the warnings about the patterns of topics. For --topic, raises as `require_matches`."""

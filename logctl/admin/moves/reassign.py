@@ -76,7 +76,8 @@ class Reassign(NamedTuple):
         if self.goal is not None:
             lowered = self.goal.capacities(snapshot).warnings
             hidden = hidden_notes(snapshot) if self.goal.by and not self.goal.topics else ()
-            plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *lowered, *hidden, *plan.warnings))
+            of_options = *self.goal.unused_warnings(), *self.goal.pattern_warnings(snapshot)
+            plan = plan._replace(warnings=(*of_options, *lowered, *hidden, *plan.warnings))
             if lost := self.goal.offline(snapshot):
                 plan = plan._replace(warnings=(offline_sentence(lost), *plan.warnings))
             plan = as_drain(plan, self.goal.emptied)

@@ -7,8 +7,10 @@ from typing import Annotated, Any, Final
 import typer
 
 from logctl.admin.catalogue.config import apache_kind
+from logctl.cli.shell import output
 from logctl.cli.shell.registered import ShellFlags, add_noun
 from logctl.common.errors import UsageError
+from logctl.common.unused_options import warn_of_unused
 
 EntityType = Annotated[str | None, typer.Option("--entity-type", hidden=True)]
 EntityNames = Annotated[list[str] | None, typer.Option("--entity-name", hidden=True)]
@@ -34,6 +36,7 @@ def with_apache_flags(
         return arguments
     kind = apache_kind(entity_type, entity_default)
     if entity_name:
+        warn_of_unused(output.warn, "with --entity-name", {"--entity-default": entity_default})
         name = kind.replace("-", "_")
         arguments[name] = [*(arguments[name] or ()), *entity_name]
     elif entity_default:

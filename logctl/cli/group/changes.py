@@ -9,6 +9,7 @@ import typer
 from logctl.admin.changes.registry import find
 from logctl.cli.shell import output
 from logctl.common.errors import UsageError
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -33,7 +34,8 @@ def reset_flags(
     """Write the offsets instead of setting them. --reset-offsets is how Apache's tool names the verb."""
     if not (export or to_file is not None):
         return arguments
-
+    of_change = {"--wait": arguments["wait"], "--remove-members": arguments["remove_members"]}
+    warn_of_unused(output.warn, f"with {'--export' if export else '--to-file'}, which changes nothing", of_change)
     return ExportOffsets(cast("ResetRequest", find("group", "reset").operation(arguments)), to_file)
 
 

@@ -30,11 +30,12 @@ from logctl.cli.node.join import join_command
 from logctl.cli.node.remote import exec_command, logs_command, ssh_check_command
 from logctl.cli.node.start import start_local
 from logctl.cli.shell.command import StartingOptions, local_listing, starting
-from logctl.cli.shell.output import note
+from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.registered import add_changes, add_reads
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
+from logctl.common.unused_options import warn_of_unused
 from logctl.local import lifecycle, local_nodes
 from logctl.local.start_flags import StartFlags, check_format
 from logctl.local.start_options import StartOptions, load
@@ -273,6 +274,8 @@ def format_(
     )  # fmt: skip
     if sum((standalone, first is not None, joining)) > 1:
         raise UsageError("--standalone, --initial-controllers and --no-initial-controllers exclude each other")
+    if config is not None:
+        warn_of_unused(warn, "with --config, whose listeners have the ports", {"--port": port})
     if not _is_apache(flags):
         voters = "standalone" if standalone else "joining" if joining else first or ""
         _format_bundled(config, data, flags, cluster_id, voters, users)

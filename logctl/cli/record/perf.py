@@ -24,6 +24,7 @@ from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Yes
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from logctl.cli.record.input import Interrupts
     from logctl.client.producing.producer import ProduceOptions, Producer
 
+_SIZE_BYTES = 100
+_BATCH_BYTES = 131_072
 DEFAULT_RECORDS = 100_000
 
 RecordCount = Annotated[
@@ -116,7 +119,9 @@ def perf_command(
     ] = None,
     records: RecordCount = None,
     duration: Annotated[str | None, typer.Option("--duration", help="Stop measuring after this long: 10s, 1m.")] = None,
-    size: Annotated[int, typer.Option("--size", "--record-size", help="Size of each record value in bytes.")] = 100,
+    size: Annotated[
+        int, typer.Option("--size", "--record-size", help="Size of each record value in bytes.")
+    ] = _SIZE_BYTES,
     rate: Annotated[
         float | None, typer.Option("--rate", "--throughput", help="Records to produce per second. Default: unlimited.")
     ] = None,
@@ -125,7 +130,7 @@ def perf_command(
     idempotent: Idempotent = True,
     batch_size: Annotated[
         int, typer.Option("--batch-size", help="Size in bytes at which a record batch is sent.")
-    ] = 131_072,
+    ] = _BATCH_BYTES,
     partitions: Annotated[
         int, typer.Option("--partitions", help="Number of partitions of the temporary test topic.")
     ] = 1,
@@ -148,6 +153,16 @@ def perf_command(
     from logctl.client.producing.producer import ProduceOptions
 
     _check(mode, topic, (records, size, rate, batch_size, partitions))
+    if topic:
+        of_topic = {"--partitions": partitions != 1, "--replication-factor": replication_factor, "--keep": keep}
+        warn_of_unused(output.warn, "with --topic", of_topic)
+    if mode is Mode.CONSUME:
+        of_producer = {
+            "--size": size != _SIZE_BYTES, "--rate": rate, "--acks": acks is not Acks.ALL,
+            "--compression": compression is not Compression.NONE, "--no-idempotent": not idempotent,
+            "--batch-size": batch_size != _BATCH_BYTES,
+        }  # fmt: skip
+        warn_of_unused(output.warn, "in the mode consume", of_producer)
     duration_s = None if duration is None else parse_duration_s(duration)
     count = DEFAULT_RECORDS if records is None and duration_s is None else records
     load = Load(count, size, None if rate is None or rate < 0 else rate, duration_s)
