@@ -16,7 +16,7 @@ from support.exploring.scene import log_step, logctl
 from logctl.admin.listings.schema import schema_of
 from tools.cli_page import commands
 
-_SKIPPED = re.compile(
+SKIPPED = re.compile(
     r"(up|down|dash|apache|completion|connector|mirror|tls|help|token)\b|engine install|service (?!list)|sql \w"
     r"|node (?!list|describe|drain|undrain|fill|demote)|context (?!list|show)|cluster quorum-"
     r"|metrics (run|setup)|compact watch|record perf|playbook rehearse"
@@ -59,7 +59,7 @@ _FILES = {
 def crawl(scene, tries_options):
     """Return the faults, and the commands whose formats were parsed. `tries_options`: also run each option, and
     the examples after the first that works."""
-    _prepare()
+    prepare()
     faults, parsed = [], []
 
     def run(*words):
@@ -71,10 +71,10 @@ def crawl(scene, tries_options):
 
     for command in commands():
         name = command.path.removeprefix("logctl ")
-        if _SKIPPED.match(name):
+        if SKIPPED.match(name):
             continue
-        options = _options(command)
-        examples = (words for words in _examples(command, options) if _has_result(run(*words)))
+        options = options_of(command)
+        examples = (words for words in examples_of(command, options) if _has_result(run(*words)))
         working = list(islice(examples, None if tries_options else 1))
         if working and "--output" in options:
             parsed.append(name)
@@ -86,7 +86,7 @@ def crawl(scene, tries_options):
     return faults, parsed
 
 
-def _prepare():
+def prepare():
     Path("backup").mkdir()
     logctl("backup create --store backup --topic orders -y")
     for name, line in _FILES.items():
@@ -97,13 +97,13 @@ def _prepare():
     logctl("quota set consumer_byte_rate=900KiB --client reports -y")
 
 
-def _options(command):
+def options_of(command):
     """Return the visible options by their first long name."""
     long_names = ((option, [name for name in option.opts if name.startswith("--")]) for option in command.click.params)
     return {names[0]: option for option, names in long_names if names and not option.hidden}
 
 
-def _examples(command, options):
+def examples_of(command, options):
     for line in re.findall(rf"(?m)^ +(?:.*\| )?({command.path}\b.*)", command.click.help):
         for pattern, own in _OWN_WORDS.items():
             line = re.sub(pattern, own, line)
