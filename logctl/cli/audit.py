@@ -78,7 +78,7 @@ Authors = Annotated[
 Since = Annotated[
     str | None,
     typer.Option(
-        "--since", metavar="DURATION", help="Begin this long ago, such as 7d, or at a time, such as 2026-01-31T12:00Z."
+        "--since", metavar="TIME", help="Begin this long ago, such as 7d, or at a time, such as 2026-01-31T12:00Z."
     ),
 ]
 Until = Annotated[str | None, typer.Option("--until", metavar="TIME", help="End this long ago, or at a time.")]

@@ -35,10 +35,21 @@ def asks_for_internal(topic: str, patterns: Iterable[str]) -> bool:
 def check_name(name: str) -> None:
     """Raises UsageError for a name that Kafka would refuse."""
     if not legal(name):
+        refuse_partitions([name])
         raise UsageError(
             f"{name!r} is not a valid topic name",
             "use 1 to 249 letters, digits, '.', '_' or '-' in a topic name; the names '.' and '..' are not allowed",
         )
+
+
+def refuse_partitions(names: Iterable[str]) -> None:
+    """Raise UsageError for TOPIC:PARTITION in a place that takes only whole topics."""
+    for name in names:
+        if found := re.fullmatch(r"([^:]+):[0-9]+(,[0-9]+)*", name):
+            raise UsageError(
+                f"{name} names a partition, but only a whole topic can be given here",
+                f"for the whole topic, write {found[1]}",
+            )
 
 
 def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:

@@ -8,7 +8,6 @@ leaves one out is worse than none.
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -17,8 +16,8 @@ from logctl.client.consuming.read_errors import STORAGE_FAULTS, may_pass, read_r
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.read_requests import entries_request
 from logctl.client.routing import Cluster, leaderless
-from logctl.common.durations import CLOCK_SKEW_MS, parse_duration_s, span_ms
 from logctl.common.errors import UsageError
+from logctl.common.times import NotATime, int64, parse_time_ms
 from logctl.wire import errors
 from logctl.wire.special_timestamps import EARLIEST, LATEST
 
@@ -50,8 +49,6 @@ BEGINNING: Final = Position(PositionKind.BEGINNING)
 END: Final = Position(PositionKind.END)
 
 _OFFSET_DIGITS: Final = 12
-_SECONDS_DIGITS: Final = 10
-_LARGEST_ZONE_OFFSET_MS: Final = 14 * 3_600_000
 
 
 def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
@@ -64,8 +61,8 @@ def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
 
 def parse_position(text: str) -> Position:
     """'beginning', 'end', '42', '-100', '2026-01-31T12:00:00Z', '10m ago', '@1700000000000'. A bare number of 13 digits
-    or more is milliseconds since 1970, since no offset is that large in practice; offset:N and @N are
-    unambiguous.
+    or more is milliseconds since 1970, since no offset is that large in practice. Ten digits are an offset, which a
+    big partition can have; offset:N and @N are unambiguous.
 
     Raises UsageError.
     """
@@ -76,14 +73,14 @@ def parse_position(text: str) -> Position:
         return END
     prefix, _, rest = word.rpartition(":")
     if prefix == "offset" and rest.isascii() and rest.isdigit():
-        return Position(PositionKind.OFFSET, _fitting(rest, text))
+        return Position(PositionKind.OFFSET, int64(rest, text))
     if re.fullmatch(r"-[0-9]+", word):
-        return Position(PositionKind.BEFORE_END, -_fitting(word, text))
+        return Position(PositionKind.BEFORE_END, -int64(word, text))
     if re.fullmatch(r"[0-9]+", word) and len(word) <= _OFFSET_DIGITS:
         return Position(PositionKind.OFFSET, int(word))
     try:
         return Position(PositionKind.TIME, parse_time_ms(word))
-    except _NotATime:
+    except NotATime:
         raise UsageError(
             f"{text!r} is not a position in a partition",
             "for a position in a partition, write beginning, end, an offset, -N for the last N records, or a time "
@@ -104,52 +101,6 @@ def parse_spans(offsets: str) -> dict[int, tuple[int, int]]:
             raise UsageError(f"--offsets: {word!r} is not a valid range", hint)
         spans[int(found[1])] = int(found[2]), int(found[3])
     return spans
-
-
-def _fitting(digits: str, text: str) -> int:
-    if len(digits) > 19 or not -(1 << 63) < int(digits) < 1 << 63:
-        raise UsageError(f"{text!r} is larger than any offset or timestamp can be")
-    return int(digits)
-
-
-class _NotATime(UsageError):
-    """The text is none of the forms of a time."""
-
-
-def parse_time_ms(text: str, or_else: str = "", *, expects_past: bool = False) -> int:
-    """Return a time in milliseconds since 1970. The forms are ISO 8601, in UTC when no zone is given, as Apache's tools
-    read it; an age such as '10m' or '10m ago'; and '@' with milliseconds, which need no '@' from 13 digits on.
-
-    `or_else`: what may be written in this place besides. `expects_past`: refuse a time of day without a zone that has
-    passed somewhere, but not in UTC. Raises UsageError."""
-    from datetime import datetime, timezone
-
-    word = text.strip()
-    digits = word.removeprefix("@")
-    if re.fullmatch(r"[0-9]+", digits) and (digits != word or len(digits) > _OFFSET_DIGITS):
-        if len(digits) == _SECONDS_DIGITS:
-            raise UsageError(f"{text!r} looks like seconds since 1970, but @ takes milliseconds", f"write {word}000")
-        return _fitting(digits, text)
-    age_ms = parse_duration_s(word.removesuffix(" ago")) * 1000 if word.endswith(" ago") else span_ms(word)
-    if age_ms is not None:
-        return max(0, round(time.time() * 1000 - age_ms))  # negative timestamps have other meanings in ListOffsets
-    try:
-        moment = datetime.fromisoformat(word)
-    except ValueError:
-        forms = (
-            f"write a time like 2026-01-31T12:00:00Z, an age like 2h, or @ followed by milliseconds since 1970{or_else}"
-        )
-        raise _NotATime(f"{text!r} is not a time", forms) from None
-    if moment.tzinfo is None:
-        moment = moment.replace(tzinfo=timezone.utc)  # noqa: UP017
-        ahead_ms = (moment.timestamp() - time.time()) * 1000
-        if expects_past and ":" in word and CLOCK_SKEW_MS < ahead_ms <= _LARGEST_ZONE_OFFSET_MS:
-            offset = moment.astimezone().isoformat()[-6:].replace("+00:00", "+02:00")
-            raise UsageError(
-                f"{text!r} has no time zone, so it means UTC, and that time is in the future",
-                f"add your zone, as in '{word}{offset}', or Z for UTC; or give an age such as 5m",
-            )
-    return round(moment.timestamp() * 1000)
 
 
 class Range(NamedTuple):

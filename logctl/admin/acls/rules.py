@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
+from logctl.client.names import refuse_partitions
 from logctl.common.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME as CLUSTER_NAME
 from logctl.security.acl import AclOperation as _Operation
@@ -146,6 +147,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
         raise UsageError(f"an ACL's pattern type must be 'literal' or 'prefixed', not {pattern!r}")
     literally = pattern == "literal" and given is not None
     for kind, name in names:
+        refuse_partitions([name] if kind == "topic" else [])
         if name.strip() == ANYWHERE or "*" not in name or (literally and kind != "topic"):
             continue
         stem = name.rstrip("*")

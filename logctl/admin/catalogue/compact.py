@@ -20,8 +20,13 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the compacted topics.", "TOPIC", also=("--topic",))]
+TopicsOrPartitions = Annotated[
+    tuple[str, ...],
+    Argument("The compacted topics, or some of their partitions: prices:0,1.", "TOPIC", also=("--topic",)),
+]
 CompactedTopics = Annotated[
-    tuple[str, ...], Argument("Topic names or shell patterns. Default: all compacted topics.", "TOPIC")
+    tuple[str, ...],
+    Argument("Topic names, shell patterns, or partitions (prices:0,1). Default: all compacted topics.", "TOPIC"),
 ]
 Partitions = Annotated[bool, Argument("Show a row for each partition on a terminal too, as all other output does.")]
 Replicas = Annotated[bool, Argument("Also list follower replicas, which are compacted independently of the leader.")]
@@ -59,12 +64,19 @@ def watch(
 
 def _status(session: Session, topics: Sequence[str], partitions: bool, replicas: bool) -> View:
     from logctl.admin.compaction.compaction import compaction_status
+    from logctl.admin.partitions.partitions import parse_places, select_places
 
-    found = compaction_status(session.cluster, topics, session.deadline)
-    items = [compaction_row(one) for one in found.replicas if replicas or one.is_leader or one.failure]
+    named = parse_places(topics)
+    found = compaction_status(session.cluster, tuple(named), session.deadline)
+    shown = [one for one in found.replicas if replicas or one.is_leader or one.failure]
+    if any(named.values()):
+        chosen = set(select_places(named, {*session.cluster.leaders, *(one.place for one in shown)}))
+        shown = [one for one in shown if one.place in chosen]
+    items = list(map(compaction_row, shown))
     view = LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
     leaders = {place: leader.node_id for place, leader in session.cluster.leaders.items()}
-    return view if partitions or replicas else view._replace(overview=partial(by_topic, leaders=leaders))
+    is_by_partition = partitions or replicas or any(named.values())
+    return view if is_by_partition else view._replace(overview=partial(by_topic, leaders=leaders))
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------
@@ -77,7 +89,7 @@ def _status(session: Session, topics: Sequence[str], partitions: bool, replicas:
     restricted_by=("partition",),
 )
 def trigger(
-    topics: Topics = (),
+    topics: TopicsOrPartitions = (),
     *,
     matching: MatchingTopics = (),
     partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER")] = (),
@@ -101,13 +113,16 @@ def trigger(
     removed.
     """
     from logctl.admin.compaction.compaction import CompactNow
+    from logctl.admin.partitions.partitions import common_partitions, parse_partition_numbers
     from logctl.admin.topics.matching import COMPACTED, for_topics
 
-    try:
-        numbers = tuple(int(one) for one in partition)
-    except ValueError:
-        raise UsageError(f"--partition {' '.join(partition)}: expected partition numbers") from None
-    return for_topics(topics, matching, lambda names: CompactNow(names, numbers, wait, close_segments), only=COMPACTED)
+    numbers = [number for word in partition for number in parse_partition_numbers(word, f"--partition {word}")]
+    names, chosen = common_partitions(topics, numbers)
+    if matching and chosen and not numbers:
+        raise UsageError("TOPIC:PARTITION cannot be combined with --matching", "use --partition for all the topics")
+    return for_topics(
+        tuple(names), matching, lambda found: CompactNow(found, chosen or (), wait, close_segments), only=COMPACTED
+    )
 
 
 @change(actions="config.change", example={"topics": ["prices"]}, restricted_by=(("topics", "matching"),))
@@ -120,5 +135,7 @@ def restore(topics: Topics = (), *, matching: MatchingTopics = ()) -> Operation 
     """
     from logctl.admin.compaction.cleaner_settings import RestoreCleaning
     from logctl.admin.topics.matching import for_topics
+    from logctl.client.names import refuse_partitions
 
+    refuse_partitions(topics)
     return for_topics(topics, matching, RestoreCleaning, is_optional=True, takes_patterns=True)

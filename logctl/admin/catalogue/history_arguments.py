@@ -11,7 +11,7 @@ Since = Annotated[
     Argument(
         "Begin this long ago, such as 6h, or at a time, such as 2026-01-31T12:00Z. "
         "Default: 1h before the end, or less for a younger topic or group.",
-        "DURATION",
+        "TIME",
     ),
 ]
 Until = Annotated[str | None, Argument("End this long ago, or at a time. Default: now.", "TIME")]

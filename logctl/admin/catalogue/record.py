@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Literal, TypedDict
 
 from logctl.admin.catalogue.read_registry import BY_TOPIC, Repeat, RowsFact, read
-from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns, TopicRegex
+from logctl.admin.catalogue.topic_arguments import PartitionNumbers, PartitionPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -59,13 +58,13 @@ OFFSETS = Listing(
 )
 def offsets(
     session: Session,
-    topics: TopicPatterns = (),
+    topics: PartitionPatterns = (),
     *,
     regex: TopicRegex = None,
     time: Annotated[
         str | None,
         Argument(
-            "The offset to look up: latest, earliest, max-timestamp, or a time as ISO 8601 or epoch milliseconds. "
+            "The offset to look up: latest, earliest, max-timestamp, or a time. "
             "Default: max-timestamp, or latest on brokers older than Apache Kafka 3.0.",
             "TIME",
         ),
@@ -82,29 +81,24 @@ def offsets(
 
     Replaces kafka-get-offsets.
     """
-    from logctl.admin.records.offsets import by_name, look_up, parse_when
+    from logctl.admin.partitions.partitions import parse_partition_numbers, places_with_option, select_places
+    from logctl.admin.records.offsets import by_name, list_offsets_timestamp, look_up
     from logctl.admin.topics.topics import list_topics, selection_of
 
-    when = None if time is None else parse_when(time)
+    when = None if time is None else list_offsets_timestamp(time)
     if when is not None and when >= 0 and session.on_terminal:
         session.front_end.note(time_reading(when))
-    wanted = _numbers(partitions, numbers)
-    meant = selection_of(topics, regex, internal=not exclude_internal)
+    wanted = [*partitions, *(parse_partition_numbers(numbers.strip(","), f"--partitions {numbers}") if numbers else ())]
+    named = places_with_option(topics, wanted)
+    meant = selection_of(named, regex, internal=not exclude_internal)
     found = list_topics(session.cluster, meant, session.deadline)
     places = [(topic.name, one.number) for topic in found.topics for one in topic.partitions]
-    places = [place for place in places if not wanted or place[1] in wanted]
+    places = select_places(named, places, wanted)
     if not places and wanted:
-        raise UsageError(f"no selected topic has partition {', '.join(map(str, sorted(wanted)))}")
+        raise UsageError(f"no selected topic has partition {', '.join(map(str, sorted({*wanted})))}")
     looked_up, failures = look_up(session.cluster, places, when, session.deadline)
     items = [_item(place, offsets) for place, offsets in looked_up.items()]
     return OFFSETS.view(items, {**found.failures, **by_name(failures)}, cluster_id=found.cluster_id)
-
-
-def _numbers(partitions: Sequence[int], text: str | None) -> set[int]:
-    try:
-        return {*partitions, *(int(number) for number in (text or "").split(",") if number.strip())}
-    except ValueError:
-        raise UsageError(f"--partitions {text}: expected comma-separated partition numbers") from None
 
 
 def _item(place: TopicPartition, offsets: LogOffsets) -> PartitionOffsets:
@@ -141,7 +135,7 @@ def _item(place: TopicPartition, offsets: LogOffsets) -> PartitionOffsets:
     ),
 )
 def copy(
-    source: Annotated[str, Argument("The topic to read.", "SOURCE")],
+    source: Annotated[str, Argument("The topic to read, or some of its partitions: orders:0,1.", "SOURCE")],
     target: Annotated[str | None, Argument("The topic to write; omit it with --to-origin.", "TARGET")] = None,
     *,
     to_origin: Annotated[bool, Argument("Send each dead letter back to the topic that its headers name.")] = False,
@@ -250,12 +244,17 @@ def copy(
     }
     from logctl.admin.copying.arguments import CopyFilters
     from logctl.admin.copying.operation import CopyRecords
+    from logctl.admin.partitions.partitions import common_partitions, parse_partition_numbers
     from logctl.client.connection.client import parse_addresses
 
     if (target is not None) == to_origin:
         raise UsageError("a copy needs either a target topic or --to-origin")
     if from_context and from_bootstrap:
         raise UsageError("--from-context and --from-bootstrap cannot be combined")
+    if ":" in source:
+        numbers = [number for word in partitions for number in parse_partition_numbers(word, f"--partition {word}")]
+        [source], chosen = common_partitions([source], numbers)
+        partitions = tuple(map(str, chosen or ()))
     cluster = ",".join(map(str, parse_addresses(from_bootstrap))) if from_bootstrap else from_context
     filters = CopyFilters(
         key=key,

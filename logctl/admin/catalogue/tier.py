@@ -198,10 +198,12 @@ def repair(
     """
     from logctl.admin.tier.repair import RepairRequest
     from logctl.admin.topics.matching import TIERED, for_topics
+    from logctl.client.names import refuse_partitions
 
     def build(names: tuple[str, ...]) -> Unresolved:
         return RepairRequest(names, tier, tier_config or {}, read_all)
 
+    refuse_partitions(topics)
     return for_topics(topics, matching, build, only=TIERED, is_optional=True, takes_patterns=True)
 
 

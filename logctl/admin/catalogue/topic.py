@@ -497,9 +497,11 @@ def delete(
     """
     from logctl.admin.topics.changes import DeleteTopics
     from logctl.admin.topics.topics import selection_of
+    from logctl.client.names import refuse_partitions
 
     if not (topics or regex or matching):
         raise UsageError("no topic was named", "name the topics to delete; `logctl topic list` lists the topics")
+    refuse_partitions(topics)
     meant = selection_of(dict.fromkeys(topics), regex)
     return DeleteTopics(tuple(dict.fromkeys(meant.names)), if_exists, meant.regex, internal, matching)
 

@@ -9,6 +9,14 @@ from logctl.admin.changes.arguments import Argument
 TopicPatterns = Annotated[
     tuple[str, ...], Argument("Select topics by name or shell pattern ('order*'). Default: all topics.", "TOPIC")
 ]
+PartitionPatterns = Annotated[
+    tuple[str, ...],
+    Argument(
+        "Select topics by name or shell pattern ('order*'), or some of their partitions (orders:0,1). "
+        "Default: all topics.",
+        "TOPIC",
+    ),
+]
 TopicRegex = Annotated[
     str | None,
     Argument("Select topics by name or regular expression, as in Apache Kafka's tools.", "REGEX,...", "--topic"),

@@ -35,6 +35,7 @@ from logctl.admin.copying.source import plain_filters, record_test, source_sessi
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
+from logctl.admin.listings.units import time_reading
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
@@ -187,6 +188,10 @@ class CopyRecords(NamedTuple):
                     lines = [f"continues the copy of plan {record.plan_id}"]
                     return ReadyPlan(_copy_plan(self._adjusted(copy), None, lines))
             self._check_skip(None)
+            span = self._range()
+            for option, position in (("--from", span.start), ("--to", span.stop)):
+                if position is not None and position.kind is PositionKind.TIME:
+                    session.front_end.note(f"{option}: {time_reading(position.value)}")
             return ReadyPlan(self._new_plan(session, source))
 
     # -- a new copy --------------------------------------------------------------------------------------------------

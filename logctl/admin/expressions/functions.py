@@ -10,17 +10,23 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.expressions.tokens import MACROS, closing, split_at, tokens_of
 from logctl.admin.listings.units import duration_text, size_text, time_text
-from logctl.client.positions import parse_time_ms
 from logctl.common.amounts import size_bytes
-from logctl.common.durations import parse_duration_s
+from logctl.common.durations import parse_duration_s, span_ms
 from logctl.common.errors import UsageError
+from logctl.common.times import NotATime, parse_time_ms
 
 
 def _to_ms(value: str | datetime) -> int:
     """Return a duration or a time in milliseconds. CEL's own duration() has no unit for days."""
-    if isinstance(value, str) and value[4:5] == "-":
-        return parse_time_ms(value)
-    return round((value.timestamp() if isinstance(value, datetime) else parse_duration_s(value)) * 1000)
+    if isinstance(value, datetime):
+        return round(value.timestamp() * 1000)
+    if span_ms(value) is None and not (value.isdecimal() and len(value) < 10):
+        try:
+            return parse_time_ms(value)
+        except NotATime:
+            if value[4:5] == "-":
+                raise
+    return round(parse_duration_s(value) * 1000)
 
 
 def _to_bytes(text: str) -> int:

@@ -11,6 +11,7 @@ from logctl.admin.changes.arguments import VALUE_TYPES, ValueType
 from logctl.admin.expressions.expressions import Expression
 from logctl.admin.expressions.secret_values import evaluate
 from logctl.admin.expressions.shapes import Shape, shape_of_hint
+from logctl.client.names import refuse_partitions
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference, resolve_nonempty
@@ -47,6 +48,7 @@ def _duration(given: Any) -> str:
 
 def _topic(given: Any) -> str:
     text: str = _text(given)
+    refuse_partitions([text])
     if not _NAME.fullmatch(text):
         raise ValueError
     return text

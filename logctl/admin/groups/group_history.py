@@ -40,6 +40,7 @@ from logctl.admin.timeline.points import OffsetHistory, history_of, known
 from logctl.admin.timeline.words import GapReason
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.names import refuse_partitions
 from logctl.client.positions import TopicPartition
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster
@@ -74,6 +75,7 @@ def group_history(
     Raises NotFound if there is no such group, or the group reads no such topic.
     """
     with one_reading(cluster):
+        refuse_partitions(topics)
         lag, failures = _present_lag(cluster, group, topics, deadline)
         present_ms, rows = now_ms(), {(row.topic, row.partition): row for row in lag.partitions}
         held = known_edges({place: (row.start, row.log_end) for place, row in rows.items()}, failures)

@@ -13,8 +13,7 @@ error.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from enum import Enum
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -33,7 +32,7 @@ from logctl.admin.groups.operations import (
     state_of_group,
 )
 from logctl.admin.listings.wording import counted
-from logctl.admin.partitions.partitions import place_text
+from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import pending_offsets
 from logctl.client.deadline import Deadline, now_ms
@@ -42,6 +41,7 @@ from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import NotFound, OperationFailed, UsageError
+from logctl.common.times import seconds_hint
 from logctl.wire import errors
 
 
@@ -63,15 +63,9 @@ class ResetTarget(NamedTuple):
     value: int = 0
 
 
-def parse_scope(words: Iterable[str]) -> tuple[tuple[str, tuple[int, ...] | None], ...]:
-    """Parse ['orders', 'payments:0,1'] as topics with their partitions, None for all. Raises UsageError."""
-    scope: list[tuple[str, tuple[int, ...] | None]] = []
-    for word in words:
-        topic, colon, rest = word.partition(":")
-        if not topic or (colon and not re.fullmatch(r"[0-9]{1,9}(,[0-9]{1,9})*", rest)):
-            raise UsageError(f"--topic {word}: write TOPIC, or TOPIC:0,1 for some of its partitions")
-        scope.append((topic, tuple(dict.fromkeys(map(int, rest.split(",")))) if colon else None))
-    return tuple(scope)
+def parse_scope(words: Collection[str]) -> tuple[tuple[str, tuple[int, ...] | None], ...]:
+    """Return the result of `parse_places` as pairs. Raises UsageError."""
+    return tuple(parse_places(words).items())
 
 
 class ResetGroups(NamedTuple):
@@ -208,9 +202,10 @@ class ResetGroups(NamedTuple):
             )
             return held.first
         if offset > held.end:
+            hint = seconds_hint(offset, "--to-datetime ") if self.target.to is ResetTo.OFFSET else ""
             doubts.append(
                 f"partition {place_text(at)} ends at offset {held.end}: resetting the group to {held.end}, "
-                f"not the requested {offset}"
+                f"not the requested {offset}{hint and f'; {hint}'}"
             )
             return held.end
         return offset

@@ -20,17 +20,17 @@ from logctl.admin.groups.reset import (
     ResetScope,
     ResetTarget,
     ResetTo,
-    parse_scope,
     prepare,
 )
 from logctl.admin.listings.units import time_reading
 from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.dashed_names import partition_words, refuse_dashed
-from logctl.admin.partitions.partitions import place_text
+from logctl.admin.partitions.partitions import parse_places, place_text
 from logctl.client.names import refuse_patterns
-from logctl.client.positions import TopicPartition, parse_time_ms
+from logctl.client.positions import TopicPartition
 from logctl.common.durations import iso_span_ms, parse_duration_s
 from logctl.common.errors import UsageError
+from logctl.common.times import parse_time_ms
 
 
 class ResetRequest(NamedTuple):
@@ -178,7 +178,7 @@ def topics_of(
         raise UsageError(
             "no topic was named", "give --topic TOPIC (may be repeated), --topics-matching PATTERN, or --all-topics"
         )
-    return parse_scope(topics) if topics or patterns else None
+    return tuple(parse_places(topics).items()) if topics or patterns else None
 
 
 def positions_text(reset: ResetGroups, session: Session) -> str:

@@ -64,13 +64,10 @@ class HistoryFilter:
 
 
 def _period_ms(since: str | None, until: str | None) -> range:
-    from logctl.admin.listings.period import past_time_ms
+    from logctl.admin.listings.period import period_bounds_ms
 
-    present_ms = now_ms()
-    period_ms = range(
-        0 if since is None else past_time_ms(since, present_ms),
-        1 << 62 if until is None or until == "now" else past_time_ms(until, present_ms),
-    )
+    since_ms, until_ms = period_bounds_ms(since, until, now_ms())
+    period_ms = range(since_ms or 0, 1 << 62 if until_ms is None else until_ms)
     if not period_ms:
         raise UsageError("--since must lie before --until", "write the earlier time first, as in --since 3h --until 2h")
     return period_ms

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -30,14 +30,15 @@ _MAX_SETTLING_S: Final = 13.0
 
 
 class LagMonitor:
-    """Judges each group by its samples. `looks`: the number of samples. `topics`: as in `lag_of_groups`."""
+    """Judges each group by its samples. `looks`: the number of samples. `topics`: as in `lag_of_groups`, each
+    with the partitions that count, or None for all."""
 
     def __init__(
         self,
         wanted: GroupSelection,
         limits: LagLimits | None = None,
         clock: Callable[[], float] = time.monotonic,
-        topics: Collection[str] | None = None,
+        topics: Mapping[str, Collection[int] | None] | None = None,
         fetch_limit: int | None = None,
     ) -> None:
         self.looks = 0
@@ -67,7 +68,7 @@ class LagMonitor:
         try:
             sample = lag_of_groups(cluster, self._wanted, deadline, times=AgePrecision.NONE, topics=self._topics)
             at_s, wall_ms = self._clock(), now_ms()
-            lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
+            lags = self._selected_lags(cluster, sample, deadline)
             limit = deadline if times is AgePrecision.EXACT else deadline.at_most(deadline.left_s / 3)
             aged, ahead, _ = together(
                 cluster,
@@ -103,11 +104,26 @@ class LagMonitor:
         with suppress(LogctlError):
             names = GroupSelection(tuple(doubtful))
             again = lag_of_groups(cluster, names, deadline, times=AgePrecision.ESTIMATED, topics=self._topics)
-            for lag in with_whole_topics(cluster, again, deadline, self._topics).groups:
+            for lag in self._selected_lags(cluster, again, deadline):
                 if lag.group.name in doubtful:
                     add_sample(doubtful[lag.group.name], self._clock(), now_ms(), lag)
         lags = {name: evidence.lag for name, evidence in doubtful.items()}
         return sample._replace(groups=[lags.get(lag.group.name, lag) for lag in sample.groups])
+
+    def _selected_lags(self, cluster: Cluster, sample: FoundGroups, deadline: Deadline) -> Sequence[GroupLag]:
+        """Return the lags in the selected partitions, including those without a committed offset."""
+        lags, topics = with_whole_topics(cluster, sample, deadline, self._topics).groups, self._topics
+        if not topics or not any(topics.values()):
+            return lags
+
+        def is_selected(topic: str, number: int) -> bool:
+            return number in (topics.get(topic) or [number])
+
+        narrowed = (
+            lag._replace(partitions=tuple(one for one in lag.partitions if is_selected(one.topic, one.partition)))
+            for lag in lags
+        )
+        return [lag for lag in narrowed if lag.partitions]
 
     def read_ages(
         self,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from logctl.admin.changes.hidden_topics import PROBE
@@ -21,6 +21,7 @@ from logctl.admin.lag.slow_brokers import BrokerWait
 from logctl.admin.lag.trend import TREND_S
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.partitions.partitions import parse_places, select_places
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.deadline import now_ms
 from logctl.client.reading import one_reading, together
@@ -43,7 +44,8 @@ def lag_poller(
     """Return the function that reads a round. A short `span_s` or `patience_s` also shortens the time over which a lag
     must grow; a part of the span passes before the first commit and after the last."""
     trend_s = min(TREND_S, span_s / 2 if span_s else TREND_S, patience_s or TREND_S)
-    monitor = LagMonitor(selection, LagLimits(patience_s, trend_s), topics=topics or None)
+    places = parse_places(topics)
+    monitor = LagMonitor(selection, LagLimits(patience_s, trend_s), topics=places or None)
     expiry_reader, broker_wait = ExpiryReader(), BrokerWait()
     hides_topics = False if topics else None
 
@@ -57,7 +59,7 @@ def lag_poller(
         if not monitor.looks:
             discover_ahead(session.cluster, session.deadline)
         if topics and not monitor.looks:
-            _check_topics(session, topics)
+            _check_topics(session, places)
         if span_s is not None and not monitor.looks:
             hides_topics = _hides_topics(session, hides_topics)
             lags = sample_for(session, monitor, span_s, times)
@@ -148,7 +150,7 @@ def _missing_ages(uncertain: Sequence[LaggingGroup], limits: Alerts) -> dict[str
     }
 
 
-def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
+def _check_topics(session: Session, topics: Mapping[str, tuple[int, ...] | None]) -> None:
     """Raises for a topic that does not exist or may not be described, which would seem to have no readers. For the same
     reason, says when groups are hidden from the user."""
     from logctl.admin.groups.hidden import hidden_groups
@@ -159,7 +161,9 @@ def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
         raise UsageError(
             f"--topic {pattern}: a topic's name was expected, not a pattern", "repeat --topic for each topic"
         )
-    for error in list_topics(session.cluster, TopicSelection(topics), session.deadline).failures.values():
+    found = list_topics(session.cluster, TopicSelection(tuple(topics)), session.deadline)
+    for error in found.failures.values():
         raise error
+    select_places(topics, [(topic.name, one.number) for topic in found.topics for one in topic.partitions])
     for error in hidden_groups(session.cluster, session.deadline).values():
         session.front_end.note(f"{error.message}: {error.hint}")

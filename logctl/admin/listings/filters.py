@@ -23,15 +23,17 @@ from typing import Any, Final
 
 from logctl.admin.listings.columns import Column, Unit, find_column, titled
 from logctl.admin.listings.units import NOT_READ, REFUSED, UNKNOWN, iso_time
-from logctl.common.amounts import size_factor
+from logctl.common.amounts import size_bytes, size_factor
 from logctl.common.durations import span_ms
 from logctl.common.errors import UsageError
 from logctl.common.patterns import is_pattern, text_matcher
+from logctl.common.times import parse_time_ms
 
 _Row = Mapping[str, Any]
 _Test = Callable[[_Row], bool | None]
 
 _COMPARISON: Final = re.compile(r"([A-Za-z_][\w/-]*)(>=|<=|!=|==|=|>|<)(.*)")
+_THOUSANDS: Final = re.compile(r"(?<=\d),(?=\d{3}(?!\d))")
 _AMOUNT: Final = re.compile(r"([-+]?(?:\d{1,3}(?:,\d{3})+(?:\.\d+)?|\d+\.?\d*|\.\d+))([A-Za-z%]*)", re.ASCII)
 _ORDERS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
 _EXPECTED: Final[Mapping[Unit, str]] = {
@@ -146,7 +148,7 @@ def _equal(column: Column, operand: str) -> _Test:
     if column.unit == "names" and (operand.isdecimal() or operand.lower() == "none"):
         return _compared(column, operator.eq, operand if operand.isdecimal() else "0")
     is_figure = column.number or column.unit not in ("", "names")
-    if is_figure and _AMOUNT.match(operand):
+    if is_figure and (_AMOUNT.match(operand) or (column.unit == "ms" and span_ms(operand) is not None)):
         return _during(column, operand) if column.unit == "time" else _compared(column, operator.eq, operand)
     search = re.compile(rf"(?<!\d){operand}(?!\d)" if operand.isdecimal() else re.escape(operand), re.IGNORECASE).search
     unknown_texts = (NOT_READ, REFUSED, UNKNOWN) if is_figure or operand.isdecimal() else (NOT_READ, REFUSED)
@@ -200,8 +202,6 @@ def _number_in(text: str, unit: Unit) -> float | None:
 
 def _time_ms(text: str) -> int | None:
     """Return None for an age too: 'last-write>7d' could mean older or newer."""
-    from logctl.client.positions import parse_time_ms
-
     try:
         return parse_time_ms(text) if span_ms(text) is None else None
     except UsageError:
@@ -212,14 +212,15 @@ def _amount(text: str, unit: Unit) -> float | None:
     """Return the number in the column's unit; None if the text has a unit that does not fit."""
     if unit == "ms" and (duration_ms := span_ms(text.removeprefix("-"))) is not None:
         return -duration_ms if text.startswith("-") else duration_ms
+    if unit == "bytes":
+        size = size_bytes(_THOUSANDS.sub("", text.lstrip("+-").removesuffix("/s")))
+        return -size if size and text.startswith("-") else size
     found = _AMOUNT.fullmatch(text.removesuffix("/s"))
     if found is None:
         return None
     number, suffix = Decimal(found[1].replace(",", "")), found[2]
     factor: int | Decimal | None = None
-    if unit == "bytes":
-        factor = size_factor(suffix)
-    elif suffix == "%" and unit in ("share", "percent"):
+    if suffix == "%" and unit in ("share", "percent"):
         factor = Decimal("0.01") if unit == "share" else 1
     elif suffix in ("k", "K", "M", "G") and not unit:
         factor = size_factor(f"{suffix}B")

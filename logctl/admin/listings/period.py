@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text, time_reading
 from logctl.client.deadline import now_ms
-from logctl.client.positions import parse_time_ms
-from logctl.common.durations import CLOCK_SKEW_MS, parse_duration_s, span_ms
+from logctl.common.durations import CLOCK_SKEW_MS, parse_duration_s
 from logctl.common.errors import UsageError
+from logctl.common.times import parse_time_ms
 
 MAX_POINTS: Final = 1500
 MAX_SEARCHES: Final = 200_000
@@ -21,8 +20,6 @@ _HOUR_MS: Final = 3_600_000
 _DAY_MS: Final = 24 * _HOUR_MS
 _SHORTEST_DEFAULT_MS: Final = 60_000
 _MIN_STEP_MS: Final = 100
-_SECONDS: Final = r"\d{1,7}(\.\d*)?"
-_TIME_OF_DAY: Final = r"([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?Z?"
 _ROUND_STEPS_S: Final = (5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200)
 
 
@@ -58,34 +55,29 @@ def round_step_ms(least_ms: float) -> int:
     return next((step_s * 1000 for step_s in _ROUND_STEPS_S if step_s * 1000 >= least_ms), whole_days_ms)
 
 
-def _step_ms(text: str) -> int:
-    """Return the duration of --step, which may be zero. Raises UsageError."""
-    return 0 if 0 in (span_ms(text), span_ms(f"{text}s")) else round(parse_duration_s(text) * 1000)
-
-
-def past_time_ms(text: str, present_ms: int) -> int:
-    """Return the time of an age or a date. A time of day means its latest occurrence in UTC. Raises UsageError."""
-    if clock := re.fullmatch(_TIME_OF_DAY, text):
-        hours, minutes, seconds = map(int, clock.groups("0"))
-        return present_ms - (present_ms - (hours * 3600 + minutes * 60 + seconds) * 1000) % _DAY_MS
-    age_ms = span_ms(f"{text}s" if re.fullmatch(_SECONDS, text) else text.removesuffix(" ago"))
-    return parse_time_ms(text, expects_past=True) if age_ms is None else max(0, present_ms - round(age_ms))
+def period_bounds_ms(since: str | None, until: str | None, present_ms: int) -> list[int | None]:
+    """Return the times of --since and --until, None for an option that is not given. Raises UsageError."""
+    return [
+        None if text is None else parse_time_ms(text, expects_past=True, present_ms=present_ms, short_number="age")
+        for text in (since, until)
+    ]
 
 
 def parse_period(since: str | None, until: str | None, step: str | None) -> Period:
     """Return the period of these options. Raises UsageError."""
     present_ms = now_ms()
-    until_ms = present_ms if until is None or until == "now" else past_time_ms(until, present_ms)
+    since_ms, until_ms = period_bounds_ms(since, until, present_ms)
+    until_ms = present_ms if until_ms is None else until_ms
     if until_ms > present_ms + CLOCK_SKEW_MS:
         raise UsageError(f"--until lies in the future: {time_reading(until_ms)}", "leave it out to end at the present")
     until_ms = min(until_ms, present_ms)
-    length_ms = None if since is None else until_ms - past_time_ms(since, present_ms)
+    length_ms = None if since_ms is None else until_ms - since_ms
     if length_ms is not None and length_ms <= 0:
         raise UsageError(
             f"--since must lie before {'--until' if until else 'the present'}: {time_reading(until_ms - length_ms)}",
             "write the earlier time first, as in --since 3h --until 2h",
         )
-    step_ms = None if step is None else _step_ms(step)
+    step_ms = None if step is None else round(parse_duration_s(step, allows_zero=True) * 1000)
     if step_ms is not None and not _MIN_STEP_MS <= step_ms <= (length_ms or _HOUR_MS):
         raise UsageError(
             f"--step must be from {_MIN_STEP_MS} ms to the period's length, {duration_text(length_ms or _HOUR_MS)}",

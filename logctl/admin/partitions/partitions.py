@@ -20,6 +20,7 @@ from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, PartitionReassignment
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.patterns import is_pattern, matches
 
 STILL: Final = PartitionReassignment()
 
@@ -169,15 +170,60 @@ def parse_places(texts: Collection[str]) -> dict[str, tuple[int, ...] | None]:
     partitions: dict[str, tuple[int, ...] | None] = {}
     for text in texts:
         topic, colon, numbers = text.partition(":")
-        before = partitions.get(topic, ())
-        if not colon or before is None:
-            partitions[topic] = None
-        else:
-            partitions[topic] = tuple(dict.fromkeys([*before, *_numbers(numbers, text)]))
+        if not topic:
+            raise UsageError(f"{text!r} has no topic", "write partitions as TOPIC:0 or TOPIC:0,2")
+        before, named = partitions.get(topic, ()), parse_partition_numbers(numbers, text) if colon else None
+        partitions[topic] = None if before is None or named is None else tuple(dict.fromkeys([*before, *named]))
     return partitions
 
 
-def _numbers(text: str, whole: str) -> list[int]:
+def places_with_option(texts: Collection[str], numbers: Collection[int]) -> dict[str, tuple[int, ...] | None]:
+    """As `parse_places`, with the numbers of --partition for the topics that have none. Raises UsageError if a topic
+    has other numbers."""
+    for text in texts if numbers else ():
+        [own] = parse_places([text]).values()
+        if own is not None and set(own) != set(numbers):
+            option = f"--partition {','.join(map(str, numbers))}"
+            raise UsageError(f"{text} and {option} name different partitions", "name the partitions in one place only")
+    return {topic: own or tuple(dict.fromkeys(numbers)) or None for topic, own in parse_places(texts).items()}
+
+
+def common_partitions(texts: Collection[str], numbers: Collection[int]) -> tuple[list[str], tuple[int, ...] | None]:
+    """Return the topics and their partitions, None for all, for a command that takes the same partitions of every
+    topic. Raises UsageError as `places_with_option`, and if the topics have different partitions."""
+    places = places_with_option(texts, numbers)
+    if len({frozenset(own or ()) for own in places.values()}) > 1:
+        raise UsageError(
+            f"this command takes the same partitions of every topic, but got {' '.join(texts)}",
+            "run the command once for each topic",
+        )
+    return list(places), next(iter(places.values()), tuple(dict.fromkeys(numbers)) or None)
+
+
+def select_places(
+    places: Mapping[str, tuple[int, ...] | None], existing: Collection[TopicPartition], others: Collection[int] = ()
+) -> list[TopicPartition]:
+    """Return the existing partitions that `places` selects; its topics may be shell patterns. Of any other topic, the
+    partitions `others` are selected, or all. Raises UsageError if a listed topic lacks a partition that is named."""
+    wanted: dict[str, set[int] | None] = {}
+    found: dict[str, set[int]] = {name: set() for name in places}
+    patterns = list(filter(is_pattern, places))
+    for topic, numbers in by_topic(existing).items():
+        names = [name for name in patterns if matches(topic, [name])] + [topic] * (topic in places)
+        lists = [places[name] for name in names] or [tuple(others)]
+        wanted[topic] = {number for own in lists for number in own or ()} if all(lists) else None
+        for name in names:
+            found[name].update(numbers)
+    for name, own in places.items():
+        if found[name] and set(own or ()) != set(others) and (absent := sorted(set(own or ()) - found[name])):
+            raise UsageError(
+                f"topic {name} has no partition {absent[0]}", "list the partitions with `logctl partition list`"
+            )
+    return [place for place in existing if place[1] in (wanted[place[0]] or place[1:])]
+
+
+def parse_partition_numbers(text: str, whole: str) -> list[int]:
+    """Parse '0,2'. Raises UsageError that quotes `whole`."""
     parts = [part.strip() for part in text.split(",")]
     if not all(part.isascii() and part.isdigit() and len(part) < 10 for part in parts):
         raise UsageError(f"{whole!r} has an invalid partition number", "write partitions as TOPIC:0 or TOPIC:0,2")

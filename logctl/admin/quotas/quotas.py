@@ -24,7 +24,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, or_near
 from logctl.client.routing import Cluster
-from logctl.common.amounts import is_small_rate, size_factor, small_rate_warning
+from logctl.common.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.common.errors import LogctlError, UsageError
 from logctl.security.quotas import normalized
 
@@ -166,29 +166,27 @@ class Quota(NamedTuple):
 
 # -- numbers and their words -------------------------------------------------------------------------------------------
 
-_NUMBER: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(?:e([+-]?\d{1,2}))?\s*([a-z]*|%)(/s)?", re.IGNORECASE)
+_NUMBER: Final = re.compile(r"(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,2})?", re.IGNORECASE)
 
 
 def parse_limit(key: str, text: str) -> float:
     """Parse a limit: '10MiB' or '10485760' for a byte rate, '200%' for a share, '5/s' for a rate. Raises UsageError."""
     check_key(key)
-    match = _NUMBER.fullmatch(text.strip())
     wanted = {"bytes": "a rate in bytes per second (10485760 or 10MiB)", "percent": "a percentage (200 or 200%)"}
     hint = wanted.get(LIMITS[key].unit, "a number per second")
-    factor = _factor(LIMITS[key].unit, match) if match else None
-    if match is None or factor is None:
+    value = _limit_value(LIMITS[key].unit, text.strip())
+    if value is None:
         raise UsageError(f"{key}: {text!r} is not {hint}")
-    value = float(match[1]) * 10.0 ** int(match[2] or 0) * factor
     if value <= 0 or not math.isfinite(value):
         raise UsageError(f"{key}: the limit {text!r} must be above zero", "run `logctl quota unset` to remove a limit")
     return value
 
 
-def _factor(unit: str, match: re.Match[str]) -> int | None:
-    word = match[3].lower()
-    if unit == "percent":
-        return 1 if word in ("", "%") and not match[4] else None
-    return size_factor(word) if unit == "bytes" else (1 if word == "" else None)
+def _limit_value(unit: str, text: str) -> float | None:
+    number = text.removesuffix("%" if unit == "percent" else "/s").rstrip()
+    if _NUMBER.fullmatch(number):
+        return float(number)
+    return size_bytes(number) if unit == "bytes" else None
 
 
 def check_key(key: str) -> None:

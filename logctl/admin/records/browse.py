@@ -35,6 +35,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind, Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, OperationFailed
+from logctl.common.times import seconds_hint
 from logctl.wire.records import Record as Record  # the dashboard imports nothing from `wire`
 
 PAGE_RECORDS: Final = 500
@@ -161,7 +162,10 @@ def at_position(scan: TopicScan, position: Position, at_least: int = PAGE_RECORD
     begin = {number: min(max(starts[scan.topic, number], one.first), one.end) for number, one in held.items()}
     has_records = any(one.end > one.first for one in held.values())
     if has_records and all(begin[number] >= one.end for number, one in held.items()):
-        raise OperationFailed("there are no records at or after the requested offset or time")
+        hint = seconds_hint(position.value) if position.kind is PositionKind.OFFSET else ""
+        raise OperationFailed(
+            "; ".join(filter(None, ("there are no records at or after the requested offset or time", hint)))
+        )
     yield from _forwards(scan, _empty_page(scan, begin, held), at_least)
 
 

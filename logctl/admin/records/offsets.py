@@ -13,9 +13,10 @@ from typing import Final, NamedTuple
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp, spots_at
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Range, TopicPartition, parse_time_ms
+from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.times import parse_time_ms
 from logctl.wire.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
 _WORDS: Final = {
@@ -32,7 +33,7 @@ _SINCE_VERSION: Final = {MAX_TIMESTAMP: (7, "3.0"), -4: (8, "3.5"), -5: (9, "3.9
 """Special time -> the first version of ListOffsets that understands it, and the Apache Kafka release that has it."""
 
 
-def parse_when(text: str) -> int:
+def list_offsets_timestamp(text: str) -> int:
     """'latest', 'earliest', 'max-timestamp', 'earliest-local', 'latest-tiered', 'earliest-pending-upload', one of
     kafka-get-offsets' numbers for them, or a time, as ListOffsets wants it. Raises UsageError."""
     word = text.strip()
@@ -40,9 +41,7 @@ def parse_when(text: str) -> int:
         return _WORDS[word]
     if word in {str(number) for number in _WORDS.values()}:
         return int(word)
-    if word.isascii() and word.isdigit():
-        return int(word)
-    return parse_time_ms(word, f"; or {', '.join(_WORDS)}")
+    return parse_time_ms(word, f"; or {', '.join(_WORDS)}", short_number="ms")
 
 
 class LogOffsets(NamedTuple):

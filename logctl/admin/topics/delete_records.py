@@ -52,11 +52,11 @@ from logctl.client.positions import (
     TopicPartition,
     by_topic,
     list_offsets,
-    parse_time_ms,
     ranges,
 )
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, NotFound, OperationFailed, UsageError
+from logctl.common.times import parse_time_ms, seconds_hint
 from logctl.wire.primitives import ZERO_UUID, uuid_text
 from logctl.wire.special_timestamps import LATEST
 
@@ -166,7 +166,8 @@ def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
 def _beyond(place: TopicPartition, offset: int, state: Mapping[str, Any]) -> OffsetBeyondEnd:
     return OffsetBeyondEnd(
         f"partition {place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
-        "give a lower offset, or select only the partitions that end at or after the given offset, as in TOPIC:0,2",
+        seconds_hint(offset, "--before ")
+        or "give a lower offset, or select only the partitions that end at or after the given offset, as in TOPIC:0,2",
     )
 
 

@@ -26,7 +26,7 @@ from logctl.admin.changes.snapshot import (
     topic_from,
 )
 from logctl.client.deadline import Deadline
-from logctl.client.names import TEAM_TOPICS, legal, no_match, unknown_topics
+from logctl.client.names import TEAM_TOPICS, legal, no_match, refuse_partitions, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import (
@@ -89,6 +89,7 @@ class TopicSelection(NamedTuple):
 
     def check(self) -> None:
         """Raise UsageError for an expression that does not parse, or that stands in place of a name."""
+        refuse_partitions(self.names)
         refuse_regexes(self.exact())
         try:
             re.compile(self.regex or "")

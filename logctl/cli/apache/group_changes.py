@@ -11,8 +11,8 @@ from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, change, consumer_groups, show_consequences
 from logctl.cli.apache.tables import row
-from logctl.client.positions import parse_time_ms
 from logctl.common.errors import LogctlError
+from logctl.common.times import parse_time_ms
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import State
@@ -175,10 +175,10 @@ def _export(moved: Mapping[str, Mapping[TopicPartition, int]]) -> None:
 
 
 def _delete_offsets(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.groups.reset import parse_scope
+    from logctl.admin.partitions.partitions import parse_places
 
     name = given.text("group") or ""
-    scope = parse_scope(given.texts("topic"))
+    scope = parse_places(given.texts("topic")).items()
     state = _state_of(session, name)
     if state is None:
         raise ScriptFailure(f"Group {name} not found.", "org.apache.kafka.common.errors.GroupIdNotFoundException")

@@ -14,8 +14,9 @@ from logctl.cli.shell import output
 from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.options import ContextName, Yes
-from logctl.common.durations import parse_duration_s, parse_timeout_s
+from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.times import parse_age_s
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context
@@ -265,7 +266,9 @@ def logs_command(
     since: Annotated[
         str | None,
         typer.Option(
-            "--since", metavar="DURATION", help="Show only log lines of the last DURATION, by the node's clock."
+            "--since",
+            metavar="TIME",
+            help="Show only log lines since this time or age, such as 10m.",
         ),
     ] = None,
     lines: Annotated[
@@ -288,7 +291,7 @@ def logs_command(
     from logctl.admin.contexts.inventory import select
     from logctl.cli.node.local_logs import local_nodes_for, log_events
 
-    since_s = None if since is None else parse_duration_s(since)
+    since_s = None if since is None else parse_age_s(since)
     if local := local_nodes_for(context, data, nodes or []):
         return _show_logs(log_events(local, lines, since_s, follow), list(local), follow)
     _, remote = _opened(context, at_once, connect_timeout)

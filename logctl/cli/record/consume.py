@@ -17,7 +17,16 @@ import typer
 from logctl.admin.listings.units import time_reading
 from logctl.cli.record import schema_options as schema
 from logctl.cli.record import share_options as share
-from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
+from logctl.cli.record.options import (
+    Isolation,
+    NullValue,
+    Partitions,
+    Start,
+    Stop,
+    as_bytes,
+    topics_and_partitions,
+    topics_of,
+)
 from logctl.cli.shell.command import streaming
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
@@ -109,8 +118,13 @@ FormatterProperty = Annotated[
     typer.Option("--property", "--formatter-property", metavar="NAME=VALUE", hidden=True),
 ]
 Topics = Annotated[
-    list[str] | None, typer.Argument(metavar="TOPIC...", help="Topics to read: names or shell patterns ('order*').")
+    list[str] | None,
+    typer.Argument(
+        metavar="TOPIC...", help="Topics to read: names, shell patterns ('order*'), or partitions (orders:0,1)."
+    ),
 ]
+Since = Annotated[str | None, typer.Option("--since", "--from-timestamp", metavar="TIME", hidden=True)]
+Until = Annotated[str | None, typer.Option("--until", "--to-timestamp", metavar="TIME", hidden=True)]
 ForGroup = Annotated[
     str | None,
     typer.Option(
@@ -205,6 +219,8 @@ def consume_command(
     partitions: Partitions = None,
     start: Start = "beginning",
     stop: Stop = None,
+    since: Since = None,
+    until: Until = None,
     offsets: Offsets = None,
     at_most: AtMost = None,
     group: ForGroup = None,
@@ -262,8 +278,14 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
 
     sources = {name: given.place.get_parameter_source(name) for name in vars(given)}
     typed = {name for name, source in sources.items() if source and source.name != "DEFAULT"}
-    share.check_share_options(given.share_group, typed)
-    _check_group(given.group, given.count, given.partitions)
+    span = _span(given, typed)
+    named = topics_of(given.topics, given.named) if given.include is None or given.topics or given.named else []
+    names, partitions = topics_and_partitions(named, given.partitions)
+    if given.include is not None and partitions and not given.partitions:
+        raise UsageError("TOPIC:PARTITION cannot be combined with --include", "use --partition for all the topics")
+    implied = {"partitions": partitions, "start": given.since, "stop": given.until}
+    share.check_share_options(given.share_group, typed | {name for name, value in implied.items() if value})
+    _check_group(given.group, given.count, partitions)
     filters = given.key, given.key_regex, given.grep, tuple(given.headers or ()), given.tombstones, given.invert
     keep, words = _filtered(session, given.search, *filters)
     form, is_shared = given.form, given.share_group is not None
@@ -273,11 +295,10 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     )
     reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
     decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
-    span = "beginning" if given.from_beginning else given.start, given.stop
     idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
-    options = _options(session, span, given.partitions, given.at_most, given.isolation, given.follow, idle)
+    options = _options(session, span, partitions, given.at_most, given.isolation, given.follow, idle)
     options = _with_offsets(options, given.offsets, given.group)
-    chosen, matches = _topics(session, given.topics, given.named, given.include)
+    chosen, matches = _topics(session, names, given.include)
     printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags, reading)
     options = options._replace(keep=keep, wants_topic=matches)
     if not is_shared:
@@ -286,6 +307,22 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
 
     choice = ShareChoice(given.share_group, given.release, given.reject, given.rejects_undecodable)
     return consume_shared(session, choice, chosen, options, printed)
+
+
+def _span(given: SimpleNamespace, typed: set[str]) -> tuple[str, str | None]:
+    """Return the positions of --from and --to. --since and --until take their place, and never mean an offset. Raises
+    UsageError."""
+    from logctl.common.times import parse_time_ms
+
+    if given.since is not None and typed & {"start", "from_beginning"}:
+        raise UsageError("--since and --from-timestamp cannot be combined with --from or --from-beginning")
+    if given.until is not None and given.stop is not None:
+        raise UsageError("--until and --to-timestamp cannot be combined with --to")
+    since, until = (
+        None if text is None else f"@{max(0, parse_time_ms(text, '; for an offset, use --from or --to')):013}"
+        for text in (given.since, given.until)
+    )
+    return since or ("beginning" if given.from_beginning else given.start), until or given.stop
 
 
 def _filtered(session: Session, search: str | None, *fields: Any) -> tuple[Keep | None, str]:
@@ -353,15 +390,12 @@ def _check_group(group: str | None, count: bool, partitions: list[int] | None) -
         raise UsageError(f"--group cannot be combined with {'--count' if count else '--partition'}")
 
 
-def _topics(
-    session: Session, topics: list[str] | None, named: str | None, include: str | None
-) -> tuple[list[str], Callable[[str], bool] | None]:
+def _topics(session: Session, given: list[str], include: str | None) -> tuple[list[str], Callable[[str], bool] | None]:
     """The topics that are named or matched (internal topics only by name), and a test for the names of later topics.
     Raises OperationFailed when a pattern matches none."""
     from logctl.admin.topics.topics import TopicSelection
     from logctl.client.names import is_internal, no_match
 
-    given = topics_of(topics, named) if include is None or topics or named else []
     selection = TopicSelection(tuple(given), None if include is None else include.replace(",", "|"))
     selection.check()
     if not selection.patterns():

@@ -66,7 +66,7 @@ Start = Annotated[
         "--offset",
         metavar="POSITION",
         help="Start position: beginning, end, an offset, -N for the last N records of each partition, or a time: "
-        "ISO 8601, '10m ago' or @MS (ms since 1970).",
+        "ISO 8601, '10m ago', or @ before seconds or ms since 1970.",
     ),
 ]
 Stop = Annotated[
@@ -89,6 +89,17 @@ def topics_of(arguments: list[str] | None, option: str | None) -> list[str]:
     if not named:
         raise UsageError("no topic was named", "give the topic's name as an argument")
     return named
+
+
+def topics_and_partitions(words: list[str], partitions: list[int] | None) -> tuple[list[str], list[int] | None]:
+    """Return the topics of TOPIC[:PARTITION,...] arguments, and the partitions that they or --partition name. Raises
+    UsageError."""
+    if not any(":" in word for word in words):
+        return words, partitions  # spares the usual command the import
+    from logctl.admin.partitions.partitions import common_partitions
+
+    topics, numbers = common_partitions(words, partitions or ())
+    return topics, list(numbers) if numbers else None
 
 
 def one_topic(argument: str | None, option: str | None) -> str:

@@ -21,6 +21,7 @@ from logctl.cli.record.options import (
     NullValue,
     as_bytes,
     one_topic,
+    topics_and_partitions,
 )
 from logctl.cli.shell.command import streaming
 from logctl.common.errors import UsageError
@@ -83,7 +84,7 @@ Headers = Annotated[
 ]
 Timestamp = Annotated[
     str | None,
-    typer.Option("--timestamp", metavar="TIME", help="Timestamp of every record: ISO 8601, or @MS (ms since 1970)."),
+    typer.Option("--timestamp", metavar="TIME", help="Timestamp of every record: ISO 8601, an age, or `date +%s`."),
 ]
 Tombstones = Annotated[
     bool, typer.Option("--tombstones", help="Write each line as a key with a null value: a tombstone for that key.")
@@ -131,7 +132,9 @@ ReaderProperties = Annotated[
 @streaming
 def produce_command(
     session: Session,
-    topic: Annotated[str | None, typer.Argument(metavar="TOPIC", help="Topic to write to.")] = None,
+    topic: Annotated[
+        str | None, typer.Argument(metavar="TOPIC", help="Topic to write to, or a partition: orders:0.")
+    ] = None,
     files: Files = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
     value: Value = None,
@@ -185,16 +188,23 @@ def produce_command(
     schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
     encoding = _Encoding(schemas, schema.StyleFlags(avro_json, id_place, proto_path), json_lines, key_form, value_form)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
-    topic, inputs = _topic_and_files(topic, named, files or [])
+    topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
     source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader, value), schemas)
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)
 
 
-def _topic_and_files(first: str | None, named: str | None, files: list[str]) -> tuple[str, tuple[str, ...]]:
-    """Return the topic and the input files; with --topic the first argument is a file. Raises UsageError."""
-    return one_topic(None if named else first, named), (*([first] if named and first else ()), *files)
+def _destination_and_files(
+    first: str | None, named: str | None, partition: int | None, files: list[str]
+) -> tuple[str, int | None, tuple[str, ...]]:
+    """Return the topic, the partition and the input files; with --topic the first argument is a file. Raises
+    UsageError."""
+    word = one_topic(None if named else first, named)
+    [topic], numbers = topics_and_partitions([word], None if partition is None else [partition])
+    if numbers and len(numbers) > 1:
+        raise UsageError(f"{word} names several partitions", "name one partition, or only the topic")
+    return topic, numbers[0] if numbers else None, (*([first] if named and first else ()), *files)
 
 
 def _partitioner(session: Session, name: str | None, partition: int | None) -> str:
@@ -203,7 +213,7 @@ def _partitioner(session: Session, name: str | None, partition: int | None) -> s
     from logctl.client.producing.partitioner import partitioner_named
 
     if partition is not None and name is not None:
-        raise UsageError("--partition cannot be combined with --partitioner")
+        raise UsageError("--partition cannot be combined with --partitioner", "TOPIC:PARTITION counts as --partition")
     return partitioner_of(session.target, session.connection_settings) if name is None else partitioner_named(name)
 
 
@@ -381,6 +391,7 @@ def _line_format(
     tombstones: bool,
 ) -> LineFormat:
     from logctl.admin.records.text import LineFormat
+    from logctl.common.times import parse_time_ms
 
     return LineFormat(
         separator=_separator(separator),
@@ -388,7 +399,7 @@ def _line_format(
         headers=tuple(_parse_header(text) for text in headers or ()),
         null=as_bytes(null_value),
         tombstones=tombstones,
-        timestamp=-1 if timestamp is None else _timestamp_ms(timestamp),
+        timestamp=-1 if timestamp is None else parse_time_ms(timestamp, short_number="ms"),
     )
 
 
@@ -423,9 +434,3 @@ def _parse_header(text: str) -> tuple[str, bytes | None]:
     if not equals or not name:
         raise UsageError(f"--header {text}: a header has the form name=value")
     return name, value.encode("utf-8", "surrogateescape")
-
-
-def _timestamp_ms(text: str) -> int:
-    from logctl.client.positions import parse_time_ms
-
-    return parse_time_ms(text.zfill(13) if text.isdigit() else text)  # every plain number is milliseconds

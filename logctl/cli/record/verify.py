@@ -13,7 +13,7 @@ import typer
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import count_text, rate_count_text
-from logctl.cli.record.options import Partitions, Start, Stop, topics_of
+from logctl.cli.record.options import Partitions, Start, Stop, topics_and_partitions, topics_of
 from logctl.cli.shell import output
 from logctl.cli.shell.command import reading
 from logctl.cli.shell.exits import Exit
@@ -116,7 +116,9 @@ VERIFIED = Listing(
 @reading(VERIFIED, streams=True)
 def verify_command(
     session: Session,
-    topics: Annotated[list[str] | None, typer.Argument(metavar="TOPIC...", help="The topics to verify.")] = None,
+    topics: Annotated[
+        list[str] | None, typer.Argument(metavar="TOPIC...", help="The topics to verify, or partitions: orders:0,1.")
+    ] = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
     partitions: Partitions = None,
     start: Start = "beginning",
@@ -142,11 +144,12 @@ def verify_command(
     from logctl.client.consuming.consumer import ConsumeOptions
     from logctl.client.positions import END, parse_position
 
+    names, partitions = topics_and_partitions(topics_of(topics, named), partitions)
     chosen = tuple(dict.fromkeys(partitions)) if partitions else None
     until = END if stop is None else parse_position(stop)
     options = ConsumeOptions(parse_position(start), until, chosen, timeout_s=session.timeout_s)
     lines = None if sent is None else _check_file(sent)
-    reader = BatchReader(session.cluster, topics_of(topics, named), options._replace(rewinds=True))
+    reader = BatchReader(session.cluster, names, options._replace(rewinds=True))
     reader.open(session.deadline)
     starts = reader.starts()
     checks = _verify(session, reader)

@@ -347,5 +347,7 @@ def _words(common: dict[str, Any], call: ServiceCall) -> list[str]:
 
 def check_heap(heap: str) -> None:
     """Refuse a --heap that is not the size of a JVM heap."""
-    if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
+    from logctl.local.jvm.jdk import heap_size
+
+    if not heap_size(heap).lower().endswith(("m", "g")):
         raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")

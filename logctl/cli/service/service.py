@@ -12,8 +12,9 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import flush, note, warn, write_remote
-from logctl.common.durations import parse_duration_s, parse_timeout_s
+from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import NotFound, OperationFailed, UsageError
+from logctl.common.times import parse_age_s
 from logctl.local import services
 
 _POLL_S: Final = 0.2
@@ -101,7 +102,12 @@ def logs_command(
     name: Annotated[str, typer.Argument(metavar="SERVICE", help="Name of a running or stopped service.")],
     follow: Annotated[bool, typer.Option("-f", "--follow", help="Keep printing new log lines until Ctrl-C.")] = False,
     since: Annotated[
-        str | None, typer.Option("--since", metavar="DURATION", help="Show only log lines of the last DURATION.")
+        str | None,
+        typer.Option(
+            "--since",
+            metavar="TIME",
+            help="Show only log lines since this time or age, such as 10m.",
+        ),
     ] = None,
     lines: Annotated[
         int, typer.Option("-n", "--lines", metavar="N", min=0, help="Show the last N lines of the log.")
@@ -115,7 +121,7 @@ def logs_command(
     """
     from logctl.local.node_logs import LogFileReader
 
-    since_s = None if since is None else time.time() - parse_duration_s(since)
+    since_s = None if since is None else time.time() - parse_age_s(since)
     path = services.service_log(name)
     if not path.exists():
         raise _unknown(name)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.client.consuming.fetch_session import FetchCursor
 from logctl.client.consuming.last_records import last_records_start
@@ -23,8 +23,11 @@ from logctl.client.names import check_name, is_internal, unknown_topics
 from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.times import seconds_hint
 from logctl.wire import errors
 from logctl.wire.records import Record
+
+_FAR_OFFSETS: Final = 100_000
 
 
 class ConsumeOptions(NamedTuple):
@@ -127,6 +130,8 @@ class Consumer(SpanReader):
             ):
                 searched = {partition: Range(starts[partition], found.end) for partition, found in held.items()}
             stops = {**self._resolve(options.stop, searched, deadline), **(until or {})}
+            if options.stop.kind is PositionKind.OFFSET and (warning := _far_stop_warning(options.stop.value, held)):
+                self._cluster.warn_operator(warning)
         written = held
         if options.committed and any(offsets.get(at, starts[at]) > held[at].end for at in held):
             written = ranges(self._cluster, partitions, False, deadline)
@@ -292,8 +297,18 @@ def _beyond(offset: int, held: dict[TopicPartition, Range]) -> OperationFailed:
     ends = ", ".join(f"{partition_text(key)} ends at offset {end}" for key, (_, end) in list(held.items())[:5])
     return OperationFailed(
         f"offset {offset} is beyond the end of the log: {ends}",
-        "give a lower offset, or wait for new records with `record consume --from end --follow`",
+        seconds_hint(offset)
+        or "give a lower offset, or wait for new records with `record consume --from end --follow`",
     )
+
+
+def _far_stop_warning(offset: int, held: Mapping[TopicPartition, Range]) -> str | None:
+    """Return the warning for a stop offset that is far beyond the end of every partition, and so limits nothing."""
+    end = max((found.end for found in held.values()), default=offset)
+    if offset - end < _FAR_OFFSETS:
+        return None
+    sentence = f"--to {offset} is far beyond the last end offset, {end}, so the records are read to the end"
+    return "; ".join(filter(None, (sentence, seconds_hint(offset))))
 
 
 def _held_back(offset: int, stable: dict[TopicPartition, Range]) -> OperationFailed:

@@ -16,7 +16,6 @@ Client ports are P, P+1, ...; the quorum's are 10,000 above, or other free ones.
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -30,6 +29,7 @@ from logctl.local import node_identity, start_options
 from logctl.local.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment
 from logctl.local.apache.tiering import TierChoice, is_own_tier_setting
 from logctl.local.bundled.settings import between_nodes
+from logctl.local.jvm.jdk import heap_size
 from logctl.local.jvm.kafka_jars import VERSION, check_version
 from logctl.local.local_nodes import apache_file, log_dir_of, write_private
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
@@ -43,7 +43,6 @@ VOTERS_MAX: Final = 3
 FIRST_CONTROLLER: Final = 101
 QUORUM_PORTS_ABOVE: Final = 10_000
 HEAP: Final = "1g"
-_SIZE: Final = re.compile(r"[1-9]\d*[kKmMgG]?")
 _FORM: Final = 1
 _SAVED_FIELDS: Final = ("cluster_id", "version", "kafka_home", "engine")
 _SET_BY_LAYOUT: Final = frozenset(
@@ -230,8 +229,8 @@ def decide(
         raise UsageError(f"--controllers must be 'combined' or 'separate', not {options.controllers!r}")
     if options.version is not None:
         check_version(options.version)
-    if options.heap is not None and not _SIZE.fullmatch(options.heap):
-        raise UsageError(f"--heap {options.heap!r} is not a size", "write the heap size as 512m or 2g")
+    if options.heap is not None:
+        heap_size(options.heap)
     before = found.remembered
     if before is None:
         before = ApacheLayout(

@@ -12,6 +12,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.common.amounts import size_bytes
 from logctl.common.errors import UsageError
 
 JAVA_AT_LEAST: Final = 17
@@ -66,10 +67,20 @@ def performance_flags(default: Sequence[str]) -> list[str]:
     return shlex.split(os.environ.get("KAFKA_JVM_PERFORMANCE_OPTS", "")) or list(default)
 
 
+def heap_size(text: str) -> str:
+    """Return the size of --heap as the JVM takes it: '2GiB' becomes '2048m'. Raises UsageError."""
+    if re.fullmatch(r"[1-9][0-9]*[kKmMgG]?", text):
+        return text
+    size = size_bytes(text)
+    if size is None or not 1 << 20 <= size < 1 << 60:
+        raise UsageError(f"--heap {text} is not a size", "give a JVM heap size such as 512m or 2GiB")
+    return f"{int(size) >> 20}m"
+
+
 def java_command(heap: str, jars: Sequence[Path], flags: Sequence[str]) -> list[str]:
     """How to run Java with these jars, up to the name of the class."""
     path = os.pathsep.join(str(jar) for jar in jars)
-    return [str(java()), f"-Xmx{heap}", "-Djava.awt.headless=true", *flags, "-cp", path]
+    return [str(java()), f"-Xmx{heap_size(heap)}", "-Djava.awt.headless=true", *flags, "-cp", path]
 
 
 def java_environment() -> dict[str, str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
+from logctl.admin.partitions.partitions import parse_place
 from logctl.client.names import check_name
 from logctl.common.errors import UsageError
 
@@ -20,20 +21,14 @@ class RecordAddress(NamedTuple):
 def parse_address(text: str) -> RecordAddress:
     """Raises UsageError."""
     rest, at, offset = text.strip().partition("@")
-    topic, colon, partition = rest.partition(":")
-    if at and not colon and re.fullmatch(r".+-[0-9]+", rest):
-        topic, colon, partition = rest.rpartition("-")
+    if at and ":" not in rest and re.fullmatch(r".+-[0-9]+", rest):
+        rest = ":".join(rest.rsplit("-", 1))
+    topic, partition = parse_place(rest) if ":" in rest else (rest, None)
     check_name(topic)
-    if at and not colon:
+    if not at:
+        return RecordAddress(topic, partition)
+    if partition is None:
         raise UsageError("an offset can be given only together with a partition", _FORMS)
-    return RecordAddress(
-        topic,
-        _number(partition, "a partition number", bits=31) if colon else None,
-        _number(offset, "an offset", bits=63) if at else None,
-    )
-
-
-def _number(text: str, meaning: str, bits: int) -> int:
-    if not (text.isascii() and text.isdigit()) or len(text) > 19 or int(text) >> bits:
-        raise UsageError(f"{text!r} is not {meaning}", _FORMS)
-    return int(text)
+    if not (offset.isascii() and offset.isdigit()) or len(offset) > 19 or int(offset) >> 63:
+        raise UsageError(f"{offset!r} is not an offset", _FORMS)
+    return RecordAddress(topic, partition, int(offset))

@@ -453,7 +453,7 @@ def test_a_group_that_does_not_exist_is_made_by_a_reset(logctl: Logctl, group: G
         (("--to-earliest",), "no topic was named"),
         (("--topic", "t"), "exactly one position to reset to: none was given"),
         (("--topic", "t", "--to-earliest", "--to-latest"), "exactly one position to reset to: 2 were given"),
-        (("--topic", "t:x", "--to-earliest"), "--topic t:x: write TOPIC, or TOPIC:0,1"),
+        (("--topic", "t:x", "--to-earliest"), "'t:x' has an invalid partition number"),
         (("--topic", "t", "--by-duration", "soon"), "'soon' is not a duration"),
         (("--topic", "t", "--to-datetime", "soon"), "'soon' is not a "),
     ],

@@ -15,10 +15,10 @@ from logctl.admin.groups.reset_request import moment
 from logctl.admin.listings.columns import duration
 from logctl.admin.listings.filters import RowFilter
 from logctl.admin.topics import delete_records
-from logctl.client.positions import parse_time_ms
 from logctl.common.amounts import plain_setting
 from logctl.common.durations import parse_duration_s, span_ms
 from logctl.common.errors import UsageError
+from logctl.common.times import parse_time_ms
 
 NOW_S = 1_800_000_000
 SPELLINGS = {
@@ -33,7 +33,7 @@ SPELLINGS = {
 
 @pytest.fixture(autouse=True)
 def fixed_time(monkeypatch):
-    monkeypatch.setattr("logctl.client.positions.time", SimpleNamespace(time=lambda: NOW_S))
+    monkeypatch.setattr("logctl.common.times.time", SimpleNamespace(time=lambda: NOW_S))
 
 
 def trim_age_ms(text):
@@ -114,10 +114,9 @@ def test_iso_durations_and_ages_work_everywhere():
 
 
 @pytest.mark.parametrize("read", [trim_age_ms, lambda text: moment(text, None)])
-def test_changes_refuse_seconds_since_1970_and_a_local_time_without_its_zone(read):
+def test_changes_refuse_a_local_time_without_its_zone(read):
     local = datetime.fromtimestamp(NOW_S + 3300, UTC).strftime("%Y-%m-%dT%H:%M")
-    for text, reason in ((local, "has no time zone"), ("@1700000000", "looks like seconds")):
-        with pytest.raises(UsageError, match=reason):
-            read(text)
+    with pytest.raises(UsageError, match="has no time zone"):
+        read(local)
     for text in (f"{local}Z", f"{local}+01:00", "2999-01-01T00:00", "@1700000000000"):
         assert read(text)

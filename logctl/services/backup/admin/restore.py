@@ -16,9 +16,9 @@ from logctl.admin.listings.units import time_reading
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
-from logctl.client.positions import parse_time_ms
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches
+from logctl.common.times import parse_time_ms
 from logctl.services.backup.admin.application_warnings import application_warnings, service_topic_warning
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings

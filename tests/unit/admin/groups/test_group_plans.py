@@ -10,9 +10,10 @@ from support.fakes.assessed import judged
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
-from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_scope
+from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo
 from logctl.admin.groups.reset_files import read_positions, write_positions
 from logctl.admin.groups.reset_request import read_offsets_file
+from logctl.admin.partitions.partitions import parse_places
 from logctl.client.positions import Range, TopicPartition
 from logctl.common.durations import iso_span_ms
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
@@ -164,10 +165,10 @@ def test_what_is_no_duration(text: str) -> None:
 
 
 def test_scopes() -> None:
-    assert parse_scope(["t", "u:0,1,1"]) == (("t", None), ("u", (0, 1)))
+    assert parse_places(["t", "u:0,1,1"]) == {"t": None, "u": (0, 1)}
     for wrong in ("", ":1", "t:", "t:x", "t:1,", "t:-1"):
         with pytest.raises(UsageError):
-            parse_scope([wrong])
+            parse_places([wrong])
 
 
 # -- files -------------------------------------------------------------------------------------------------------------

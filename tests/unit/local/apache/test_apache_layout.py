@@ -93,7 +93,7 @@ def test_nodes_that_run_decide_how_the_others_start() -> None:
         ({"controllers": "separate"}, "this cluster was created with --controllers combined"),
         ({"controllers": "none"}, "--controllers must be 'combined' or 'separate'"),
         ({"version": "latest"}, "'latest' is not a version of Apache Kafka"),
-        ({"heap": "much"}, "--heap 'much' is not a size"),
+        ({"heap": "much"}, "--heap much is not a size"),
         ({"port": 65535}, "2 nodes starting at port 65535 would exceed the highest port"),
         (
             {"settings": [ConfigFileEntry("node.id", "3", "-c node.id")]},
