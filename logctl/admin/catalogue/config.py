@@ -23,6 +23,7 @@ from logctl.admin.configs.listing import (
 )
 from logctl.admin.listings.listing import View
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.unused_options import warn_of_unused
 from logctl.security.secrets import looks_secret
 
 if TYPE_CHECKING:
@@ -70,6 +71,7 @@ def apache_kind(entity_type: str | None, entity_default: bool) -> str:
 
 
 def _selected(
+    session: Session,
     *,
     entity_type: Annotated[str | None, Argument("Entity type, such as topics or brokers.", hidden=True)] = None,
     entity_name: Annotated[tuple[str, ...], Argument("Name of the topic, broker or other entity.", hidden=True)] = (),
@@ -86,11 +88,15 @@ def _selected(
     if entity_type is not None or entity_name or entity_default:
         kind = apache_kind(entity_type, entity_default)
         if entity_name:
+            warn_of_unused(session.front_end.warn, "with --entity-name", {"--entity-default": entity_default})
             entities[kind.replace("-", "_")] += entity_name
         elif entity_default:
             entities["broker_defaults"] = True
         elif not any(entities.values()):
             return Named((), every=kind)
+        else:
+            condition = "without --entity-name, because other options select the entities"
+            warn_of_unused(session.front_end.warn, condition, {"--entity-type": entity_type})
     return _named(**entities)
 
 
@@ -109,7 +115,7 @@ def list_(
 
     Topic names may be shell patterns. Replaces kafka-configs --describe.
     """
-    found, failures = _described(session, _selected(**selection))
+    found, failures = _described(session, _selected(session, **selection))
     items = [
         setting_item(entity, config)
         for entity, configs in found.items()
@@ -135,7 +141,7 @@ def get(
     """Show the effective value of settings; for a single setting, print only the value."""
     from logctl.client.admin.configs import ALL_BROKERS
 
-    named = _selected(**selection)
+    named = _selected(session, **selection)
     found, failures = _described(session, named)
     items = []
     remarks = []
@@ -218,7 +224,7 @@ def diff(
     from logctl.admin.configs.diff import differences
     from logctl.client.admin.configs import describe_each
 
-    named = _selected(**selection)
+    named = _selected(session, **selection)
     entities = named.found(session) if named.every is None else []
     elsewhere = to_context is not None or to_bootstrap is not None
     if not (1 if elsewhere else 2) <= len(entities) <= 2:
@@ -332,6 +338,9 @@ def set_(
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.configs.named import ChangeNamed
 
+    for name in delete_config:
+        if name in (settings or {}):
+            raise UsageError(f"setting {name} is given both with a value and with --delete-config")
     return ChangeNamed(named, {**plain_settings(settings or {}), **dict.fromkeys(delete_config)}, add_config_file)
 
 

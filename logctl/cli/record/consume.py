@@ -275,6 +275,7 @@ def consume_command(
 def _consume(session: Session, given: SimpleNamespace) -> int | None:
     """`given` has the parameters of the command."""
     from logctl.cli.record.output import read_records
+    from logctl.cli.record.unused_options import warn_of_consume_options
 
     sources = {name: given.place.get_parameter_source(name) for name in vars(given)}
     typed = {name for name, source in sources.items() if source and source.name != "DEFAULT"}
@@ -301,6 +302,7 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     chosen, matches = _topics(session, names, given.include)
     printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags, reading)
     options = options._replace(keep=keep, wants_topic=matches)
+    warn_of_consume_options(given, typed, _shape(given))
     if not is_shared:
         return read_records(session, given.group, chosen, options, printed, given.count)
     from logctl.cli.record.share_reading import ShareChoice, consume_shared

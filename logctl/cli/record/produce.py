@@ -25,6 +25,7 @@ from logctl.cli.record.options import (
 )
 from logctl.cli.shell.command import streaming
 from logctl.common.errors import UsageError
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -190,6 +191,10 @@ def produce_command(
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
     source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader, value), schemas)
+    if json_lines or reader:
+        warn_of_unused(session.front_end.warn, "with --json or --property", {"--null-value": null_value})
+    elif (key_separator, key, tombstones) == (None, None, False):
+        warn_of_unused(session.front_end.warn, "on records without keys", {"--key-format": key_form})
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)

@@ -24,6 +24,8 @@ from logctl.common.errors import LogctlError
 from tools.cli_page import commands
 
 _BEGINNINGS = {
+    "logctl record consume": ("cli.record.output.read_records", "cli.record.share_reading.consume_shared"),
+    "logctl record produce": ("cli.record.produce._write",),
     "logctl dash": ("tui.run.replay", "tui.run.run", "cli.dash._show_demo"),
 }
 """The commands that build no operation, and the functions with which they begin their work."""
@@ -37,6 +39,8 @@ _EXCUSES = {
     r"group reset --export beside --to-file": "the export goes to the file",
     r"stream reset --to-earliest alone": "the default",
     r"node restart --ssh beside --(before|expect-new)": "the other option implies SSH",
+    r"record consume --follow beside --(idle|timeout-ms)": "the other option implies --follow",
+    r"record produce --find-keys beside --tombstones": "the default for tombstones",
     r"dash --read-only beside --replay": "a replay changes nothing",
 }
 
@@ -145,12 +149,28 @@ def test_no_option_is_dropped_in_silence(run):
         ("state export --topic t --fold-acls", "--fold-acls has no effect in an export without ACLs"),
         ("node decommission 4 --drain --throttle 1MiB", None),
         ("group lag --all-groups", None),
+        ("config list --entity-type brokers --topic t", "--entity-type has no effect without --entity-name"),
+        ("config get a --entity-type brokers --entity-name 1 --entity-default", "--entity-default has no effect"),
+        ("record consume t --count --format %o -Z null", "--format and --null-value have no effect with --count"),
+        ("record consume t --format %o -o json", "-o json has no effect with --format"),
+        ("record consume t -o raw --value-format hex", "--value-format has no effect with -o raw"),
+        ("record consume t --key-format hex", "--key-format has no effect on an output without keys"),
+        ("record consume t --key-format hex --print key", None),
+        ("record consume t --key-format int --key 5", None),
+        ("record consume t --count -o json", None),
+        ("record produce t --json -Z null", "--null-value has no effect with --json"),
+        ("record produce t --key-format int", "--key-format has no effect on records without keys"),
     ],
 )
 def test_warning(run, line, warning):
     outcome = run(*command_of(line.split()))
     text = f"{outcome.messages} {outcome.result}"
     assert warning in text if warning else "no effect" not in text
+
+
+def test_setting_is_not_both_set_and_deleted(run):
+    assert run(*command_of(["config", "set", "a=1", "--topic", "t", "--delete-config", "b"]))
+    assert not run(*command_of(["config", "set", "a=1", "--topic", "t", "--delete-config", "a"]))
 
 
 def test_plan_has_the_warning():
