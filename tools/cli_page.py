@@ -168,11 +168,26 @@ mean months. Settings other than retentions and compaction lags read `M` as minu
 | Time | Meaning |
 | --- | --- |
 | `2026-01-31T12:00+01:00` | that time; without a zone, UTC |
-| `2h`, `'2h ago'` | two hours before now |
-| `@1700000000000` | milliseconds since 1970; the ten digits of `date +%s` are refused |
+| `12:00`, `12:00+01:00` | the last time that the clock showed this; without a zone, UTC |
+| `now`, `2h`, `'2h ago'` | the present, or two hours before |
+| `1700000000`, `1700000000000` | seconds (`date +%s`) or milliseconds since 1970 |
 
-Resets and trims print how they read the time. They refuse a time of day without a zone that is up to 14 hours in the
-future, because that is usually a local time.
+`--from` and `--to` read up to twelve digits as an offset, so write seconds as `@1700000000` there. A short number
+means seconds ago in the `--since` and `--until` of histories and logs, and milliseconds since 1970 in `--time` and
+`--timestamp`. Changes print how they read a time. Resets and trims refuse a date and time without a zone that is up to
+14 hours in the future, because that is usually a local time.
+
+## Sizes and partitions
+
+`10MiB` and `10m` count in powers of 1024, and `10MB` in powers of 1000. A rate may end in `/s`.
+
+`orders:0` and `orders:0,2` name partitions. A command that takes only whole topics refuses them.
+
+## Repeated options
+
+An option that lists something adds up, as in `--columns name --columns size`. An option that selects one thing, such as
+`--user`, exits with 2 when it gets two values. Any other option keeps its last value, and a warning says so, except for
+`-o`, `--timeout` and `--log-format`. A warning also names an option that has no effect beside another.
 
 ## Patterns
 

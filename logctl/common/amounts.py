@@ -17,7 +17,7 @@ _SIZES: Final = {
 _SETTING_MS: Final = {"ms": 1, "seconds": 1000, "minutes": 60_000, "hours": 3_600_000}
 """Last word of a setting's name -> its unit."""
 
-_SIZE: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+)\s*([a-z]*)", re.IGNORECASE | re.ASCII)
+_SIZE: Final = re.compile(r"((?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,2})?)\s*([a-z]*)", re.IGNORECASE | re.ASCII)
 _WHOLE: Final = re.compile(r"[+-]?\d+(\.\d*)?(e[+-]?\d+)?", re.IGNORECASE | re.ASCII)
 
 SMALL_BYTES_PER_S: Final = 1024

@@ -120,7 +120,10 @@ Patience = Annotated[
     ),
 ]
 ReadTopics = Annotated[
-    tuple[str, ...], Argument("Show only the groups that read this topic, with their lag in the topic.", "TOPIC")
+    tuple[str, ...],
+    Argument(
+        "Show only the groups that read this topic, with their lag in the topic or in these partitions.", "TOPIC[:0,1]"
+    ),
 ]
 
 
@@ -392,16 +395,16 @@ def peek_(
     named in a warning. The command neither joins the group nor commits offsets.
     """
     from logctl.admin.groups.peek import peek
-    from logctl.admin.groups.reset import parse_scope
     from logctl.admin.listings.wording import join_names
     from logctl.admin.partitions.dashed_names import partition_words
+    from logctl.admin.partitions.partitions import parse_places
 
     names = [*dict.fromkeys([group, *named] if group else named)]
     if not names:
         raise UsageError("no group was named", "run `logctl group list` to list the groups")
     if len(names) > 1:
         raise UsageError(f"group peek takes one group, but {len(names)} were named")
-    scope = parse_scope(partition_words(session, topic))
+    scope = tuple(parse_places(partition_words(session, topic)).items())
     found, unstarted = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
     view = PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
     if not unstarted:

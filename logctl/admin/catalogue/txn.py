@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
-from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns
+from logctl.admin.catalogue.topic_arguments import PartitionNumbers, PartitionPatterns
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -134,7 +134,7 @@ def describe(
 @read(PRODUCERS, example="orders", watch=Repeat(), aliases=("describe-producers",))
 def producers(
     session: Session,
-    topics: TopicPatterns = (),
+    topics: PartitionPatterns = (),
     *,
     named: TopicOption = None,
     partitions: PartitionNumbers = (),
@@ -157,7 +157,7 @@ def producers(
 @read(HANGING, example="orders")
 def find_hanging_(
     session: Session,
-    topics: TopicPatterns = (),
+    topics: PartitionPatterns = (),
     *,
     named: TopicOption = None,
     partitions: PartitionNumbers = (),
@@ -213,16 +213,16 @@ def _places(
     broker: int | None,
 ) -> tuple[list[TopicPartition], dict[str, LogctlError]]:
     """The partitions meant, and the topics that cannot be looked at. With a broker: those it has a replica of."""
+    from logctl.admin.partitions.partitions import places_with_option, select_places
     from logctl.admin.topics.topics import TopicSelection, list_topics
 
-    names = (*topics, *((named,) if named else ()))
-    found = list_topics(session.cluster, TopicSelection(names), session.deadline)
+    wanted = places_with_option((*topics, *((named,) if named else ())), partitions)
+    found = list_topics(session.cluster, TopicSelection(tuple(wanted)), session.deadline)
+    replicas = {(topic.name, one.number): one.replicas for topic in found.topics for one in topic.partitions}
     places = [
-        (topic.name, one.number)
-        for topic in found.topics
-        for one in topic.partitions
-        if (not partitions or one.number in partitions) and (broker is None or broker in one.replicas)
+        place for place in select_places(wanted, replicas, partitions) if broker is None or broker in replicas[place]
     ]
+    partitions = partitions or sorted({number for numbers in wanted.values() for number in numbers or ()})
     if partitions and not places:
         where = "no selected topic has" if broker is None else f"broker {broker} has no replica of"
         raise UsageError(f"{where} partition {', '.join(map(str, partitions))}")
@@ -236,17 +236,11 @@ def _places(
     actions="transaction.abort", risk=Risk.DESTRUCTIVE, example={"topic": "orders", "partition": 0, "start_offset": 42}
 )
 def abort(
-    topic: Annotated[str, Argument("The topic of the hanging transaction.", "TOPIC", also=("--topic",))],
-    *,
-    partition: Annotated[
-        int,
-        Argument(
-            "The partition of the hanging transaction.",
-            "N",
-            also=("-p",),
-            missing="no partition was named: add --partition",
-        ),
+    topic: Annotated[
+        str, Argument("The topic of the hanging transaction, or its partition: orders:0.", "TOPIC", also=("--topic",))
     ],
+    *,
+    partition: Annotated[int | None, Argument("The partition of the hanging transaction.", "N", also=("-p",))] = None,
     start_offset: Annotated[
         int,
         Argument(
@@ -261,9 +255,15 @@ def abort(
 
     Replaces kafka-transactions abort.
     """
+    from logctl.admin.partitions.partitions import common_partitions
     from logctl.admin.transactions.transactions import AbortHanging
 
-    return AbortHanging(topic, partition, start_offset, force)
+    [name], numbers = common_partitions([topic], () if partition is None else [partition])
+    if numbers is None:
+        raise UsageError("no partition was named: add --partition")
+    if len(numbers) > 1:
+        raise UsageError(f"{topic} names several partitions", "name the one partition of the transaction")
+    return AbortHanging(name, numbers[0], start_offset, force)
 
 
 @change(

@@ -13,7 +13,7 @@ error.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -32,7 +32,7 @@ from logctl.admin.groups.operations import (
     state_of_group,
 )
 from logctl.admin.listings.wording import counted
-from logctl.admin.partitions.partitions import parse_places, place_text
+from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import pending_offsets
 from logctl.client.deadline import Deadline, now_ms
@@ -61,11 +61,6 @@ class ResetTarget(NamedTuple):
 
     to: ResetTo
     value: int = 0
-
-
-def parse_scope(words: Collection[str]) -> tuple[tuple[str, tuple[int, ...] | None], ...]:
-    """Return the result of `parse_places` as pairs. Raises UsageError."""
-    return tuple(parse_places(words).items())
 
 
 class ResetGroups(NamedTuple):

@@ -28,7 +28,7 @@ class CompactCommands(Commands):
         Returns the rows of `logctl compact status`.
 
         Args:
-            topics: Topic names or shell patterns. Default: all compacted topics.
+            topics: Topic names, shell patterns, or partitions (prices:0,1). Default: all compacted topics.
             partitions: Show a row for each partition on a terminal too, as all other output does.
             replicas: Also list follower replicas, which are compacted independently of the leader.
         """
@@ -48,7 +48,7 @@ class CompactCommands(Commands):
         Returns the plan of `logctl compact trigger`; its `apply()` makes the change.
 
         Args:
-            topics: The names of the compacted topics.
+            topics: The compacted topics, or some of their partitions: prices:0,1.
             matching: Select the topics that match this shell pattern, except internal topics.
             partition: Compact only this partition.
             wait: Wait until compaction has finished.

@@ -108,7 +108,7 @@ class GroupCommands(Commands):
             all_groups: Show all groups, as in kafka-consumer-groups. This is the default.
             state: Show only groups in these states, such as stable or empty.
             type: Show only groups of these types: classic, consumer, share, streams.
-            topic: Show only the groups that read this topic, with their lag in the topic.
+            topic: Show only the groups that read this topic, with their lag in the topic or in these partitions.
             summary: Show one row per group instead of per partition, the worst lag first.
             lag: Show only groups whose total lag in records meets this condition, such as '>1000'.
             time_lag: Show only groups whose oldest unread record's age meets this condition, such as '>5m' or '<=30s'.
@@ -127,7 +127,7 @@ class GroupCommands(Commands):
         self,
         group: str,
         *,
-        since: Duration | None = None,
+        since: Time | None = None,
         until: Time | None = None,
         step: Duration | None = None,
         topic: Names = OMITTED,

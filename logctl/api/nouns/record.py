@@ -30,10 +30,11 @@ class RecordCommands(Commands):
         Returns the rows of `logctl record offsets`.
 
         Args:
-            topics: Select topics by name or shell pattern ('order*'). Default: all topics.
+            topics: Select topics by name or shell pattern ('order*'), or some of their partitions (orders:0,1).
+                Default: all topics.
             regex: Select topics by name or regular expression, as in Apache Kafka's tools.
-            time: The offset to look up: latest, earliest, max-timestamp, or a time as ISO 8601 or epoch milliseconds.
-                Default: max-timestamp, or latest on brokers older than Apache Kafka 3.0.
+            time: The offset to look up: latest, earliest, max-timestamp, or a time. Default: max-timestamp, or latest
+                on brokers older than Apache Kafka 3.0.
             partition: Select only the partition with this number.
             exclude_internal: Leave out internal topics.
         """
@@ -73,7 +74,7 @@ class RecordCommands(Commands):
         Returns the plan of `logctl record copy`; its `apply()` makes the change.
 
         Args:
-            source: The topic to read.
+            source: The topic to read, or some of its partitions: orders:0,1.
             target: The topic to write; omit it with --to-origin.
             to_origin: Send each dead letter back to the topic that its headers name.
             create: Create a missing target, with the source's partition count, cleanup policy and retention.

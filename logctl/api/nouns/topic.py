@@ -101,7 +101,7 @@ class TopicCommands(Commands):
         self,
         topic: str,
         *,
-        since: Duration | None = None,
+        since: Time | None = None,
         until: Time | None = None,
         step: Duration | None = None,
     ) -> Rows[rows.TopicPoint]:

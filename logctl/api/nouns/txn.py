@@ -62,7 +62,8 @@ class TxnCommands(Commands):
         Returns the rows of `logctl txn producers`.
 
         Args:
-            topics: Select topics by name or shell pattern ('order*'). Default: all topics.
+            topics: Select topics by name or shell pattern ('order*'), or some of their partitions (orders:0,1).
+                Default: all topics.
             partition: Select only the partition with this number.
             broker_id: Read the producers from this broker's replicas, not from the leaders.
             open: List only producers with an open transaction.
@@ -82,7 +83,8 @@ class TxnCommands(Commands):
         Returns the rows of `logctl txn find-hanging`.
 
         Args:
-            topics: Select topics by name or shell pattern ('order*'). Default: all topics.
+            topics: Select topics by name or shell pattern ('order*'), or some of their partitions (orders:0,1).
+                Default: all topics.
             partition: Select only the partition with this number.
             broker_id: Read the producers from this broker's replicas, not from the leaders.
             older_than: List only transactions older than this duration, which should be at least
@@ -94,7 +96,7 @@ class TxnCommands(Commands):
         self,
         topic: str,
         *,
-        partition: int,
+        partition: int | None = None,
         start_offset: int,
         force: bool = False,
     ) -> Plan:
@@ -103,7 +105,7 @@ class TxnCommands(Commands):
         Returns the plan of `logctl txn abort`; its `apply()` makes the change.
 
         Args:
-            topic: The topic of the hanging transaction.
+            topic: The topic of the hanging transaction, or its partition: orders:0.
             partition: The partition of the hanging transaction.
             start_offset: The transaction's start offset, from `logctl txn find-hanging`.
             force: Abort the transaction even if its coordinator still tracks it.

@@ -30,7 +30,7 @@ OTHER_RESULTS = {
     "needs a goal first, and then points to `reassign move`": ("reassign plan", "reassign execute"),
 }
 WHOLE = "names a partition, but only a whole topic can be given here"
-TAKE_PARTITIONS = ("record", "compact status", "compact watch", "compact trigger", "group lag", "partition")
+TAKE_PARTITIONS = ("record", "compact status", "compact watch", "compact trigger", "group lag", "partition", "txn")
 
 
 def test_a_topic_parameter_takes_a_partition_or_says_that_it_takes_whole_topics(logctl: Logctl, filled: str) -> None:
