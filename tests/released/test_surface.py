@@ -32,7 +32,16 @@ ON_PURPOSE: Final = {
     "--resource-pattern-type: default": "another spelling of --pattern",
     "group history: --max-bytes: default": "a higher limit, which only fills gaps",
     "api: group.history was there with \"max_bytes='12MiB', named\"": "the default of group history --max-bytes",
-}
+    "api: txn.abort was there with 'partition, named'": "optional now, because the topic can name the partition",
+    **{
+        f"{flag}: several": "took several values only to refuse different ones; the parser now judges every repeat"
+        for flag in (
+            "--application-id", "--client-id", "--controller-directory-id", "--reassignment-json-file",
+            "--release-version", "--resource-pattern-type", "add-partitions: --topic", "txn abort: --topic",
+            "terminate: --transactional-id",
+        )
+    },
+}  # fmt: skip
 """What differs, and why nobody is worse off. An entry that nothing needs any more fails the last test."""
 
 
