@@ -92,7 +92,7 @@ def trigger(
     topics: TopicsOrPartitions = (),
     *,
     matching: MatchingTopics = (),
-    partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER")] = (),
+    partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER", aliases=("-p",))] = (),
     wait: Annotated[bool, Argument("Wait until compaction has finished.")] = False,
     close_segments: Annotated[
         bool, Argument("Also compact the newest records of partitions that get no writes. logctl nodes always do.")

@@ -465,7 +465,8 @@ def trim(
 
     if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:
         raise UsageError(
-            "select the records to delete with one of --before-offset, --before, --to-latest, --offset-json-file"
+            "select the records to delete with exactly one of --before-offset, --before, --to-latest, "
+            "--offset-json-file"
         )
     if offset_json_file is not None:
         if topics or matching:

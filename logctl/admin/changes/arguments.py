@@ -90,6 +90,11 @@ class ChangeArgument(NamedTuple):
         return self.type is Secret
 
     @property
+    def is_total(self) -> bool:
+        """Return whether the argument is a new total, which an operator may mistake for a number to add."""
+        return self.about.value == "TOTAL"
+
+    @property
     def takes_list_as_text(self) -> bool:
         """Return whether the shell writes a list as one word, such as 1,2 or 1:2,2:3. A file may write the list
         itself."""
@@ -113,6 +118,8 @@ class ChangeArgument(NamedTuple):
         """Convert a value from the shell, a form or a file to the argument's type. Raises UsageError."""
         if self.about.takes_secret and isinstance(given, Secret):
             return given
+        if self.is_total and str(given).startswith("+"):
+            raise UsageError(f"{given} is not a total", "write the new total, without a sign")
         if self.about.bare_name and isinstance(given, str | int | list | tuple):
             given = [text if "=" in text else f"{self.about.bare_name}={text}" for text in _texts(given)]
         if self.type is dict and isinstance(given, str | list | tuple):

@@ -195,6 +195,8 @@ def produce_command(
         warn_of_unused(session.front_end.warn, "with --json or --property", {"--null-value": null_value})
     elif (key_separator, key, tombstones) == (None, None, False):
         warn_of_unused(session.front_end.warn, "on records without keys", {"--key-format": key_form})
+    elif key_separator is not None:
+        warn_of_unused(session.front_end.warn, "with --key-separator: each line has its own key", {"--key": key})
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)

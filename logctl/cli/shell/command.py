@@ -36,12 +36,12 @@ import typer
 
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.listings.listing import Listing, View
-from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import needs_broker, service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
+from logctl.common.unused_options import warn_of_unused
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -240,11 +240,7 @@ def _warn_of_arguments_beside_plan(place: Any, names: Collection[str]) -> None:
         for parameter in place.command.params
         if parameter.name in names and _is_typed(place, parameter.name)
     ]
-    if typed:
-        verb = "has" if len(typed) == 1 else "have"
-        output.warn(
-            f"{join_names(typed, len(typed))} {verb} no effect with --plan: the file alone says what is changed"
-        )
+    warn_of_unused(output.warn, "with --plan: the file alone says what is changed", dict.fromkeys(typed, True))
 
 
 def _is_typed(place: Any, name: str) -> bool:

@@ -205,6 +205,8 @@ def _parameters(field: ChangeArgument) -> Iterator[inspect.Parameter]:
 def _shell_type(field: ChangeArgument) -> Any:
     if issubclass(field.type, Enum):
         return field.type | None
+    if field.is_total:
+        return str | None  # Typer would drop the sign of +2
     return _TYPES.get(field.type, list[int] | None if field.element is int else list[str] | None)
 
 

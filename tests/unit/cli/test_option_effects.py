@@ -159,6 +159,7 @@ def test_no_option_is_dropped_in_silence(run):
         ("record consume t --key-format int --key 5", None),
         ("record consume t --count -o json", None),
         ("record produce t --json -Z null", "--null-value has no effect with --json"),
+        ("record produce t -k a -K :", "--key has no effect with --key-separator: each line has its own key"),
         ("record produce t --key-format int", "--key-format has no effect on records without keys"),
     ],
 )

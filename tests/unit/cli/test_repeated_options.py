@@ -177,7 +177,7 @@ def test_the_quick_start_leaves_repeated_options_to_the_parser(line, tmp_path, m
 @pytest.mark.parametrize(
     ("line", "warning"),
     [
-        ("topic delete orders --if-exists --plan absent.json", "TOPIC, --if-exists have no effect with --plan"),
+        ("topic delete orders --if-exists --plan absent.json", "TOPIC and --if-exists have no effect with --plan"),
         ("topic create --partitions 3 --plan absent.json", "--partitions has no effect with --plan"),
         ("topic list -X bootstrap.servers=127.0.0.1:2 --timeout 1ms", "-X bootstrap.servers has no effect"),
     ],
