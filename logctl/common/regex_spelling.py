@@ -9,19 +9,20 @@ from __future__ import annotations
 import re
 from typing import Final
 
-_SHELL_CLASS: Final = re.compile(r"(\\.)|\[(?!\^[^]])!?\]?[^]]*\]")
-_SIGN_OF_REGEX: Final = re.compile(
+# The expressions are compiled on first use, because every command imports this module.
+_SHELL_CLASS: Final = r"(\\.)|\[(?!\^[^]])!?\]?[^]]*\]"
+_SIGN_OF_REGEX: Final = (
     r"^\^|\$$|\||\[\^|\(\?|\)[*?]|[.\0)]\+|\{\d+(,\d*)?\}|\\[-.*]|\\[dwsDWS](?![A-Za-z])|(^|[-_.(])\.\*"
 )
 """Searched in a text whose character classes are replaced by NUL."""
-_PROOF_OF_REGEX: Final = re.compile(
+_PROOF_OF_REGEX: Final = (
     r"^\^|\$$|\([^()|]*\|[^()]*\)|\[\^|\(\?[:!=<i]|[.\0)]\+|\\\.|\\d(?![A-Za-z])|\\[ws][+{]|(^|[-_.(|,])\.\*"
 )
 """The signs that no sensible shell pattern has, even of names such as 'auth0|17', 'CORP\\sam' or 'app(eu)'."""
-_CLASS_OR_OPERATOR: Final = re.compile(r"\[!?\]?[^]]*\]|([|^$\\{()+,])")
-_LIST_COMMA: Final = re.compile(r"\s*,(?![^{]*\}|[^[]*\]|[^(]*\))\s*")
-_TOKEN: Final = re.compile(r"\\.|\[\^?(?:\\.|[^]\\])+\]|\(\?:|\{\d{1,3}(?:,\d{0,3})?\}|.", re.DOTALL)
-_CLASS_MEMBER: Final = re.compile(r"[0-9]-[0-9]|[a-z]-[a-z]|[A-Z]-[A-Z]|\\[-.dw]|[A-Za-z0-9_.]|^-|-$")
+_CLASS_OR_OPERATOR: Final = r"\[!?\]?[^]]*\]|([|^$\\{()+,])"
+_LIST_COMMA: Final = r"\s*,(?![^{]*\}|[^[]*\]|[^(]*\))\s*"
+_TOKEN: Final = r"(?s)\\.|\[\^?(?:\\.|[^]\\])+\]|\(\?:|\{\d{1,3}(?:,\d{0,3})?\}|."
+_CLASS_MEMBER: Final = r"[0-9]-[0-9]|[a-z]-[a-z]|[A-Z]-[A-Z]|\\[-.dw]|[A-Za-z0-9_.]|^-|-$"
 _MEMBERS: Final = {r"\d": "0-9", r"\w": "A-Za-z0-9_", r"\.": ".", r"\-": "-"}
 _REPETITIONS: Final = {"*": "{0,}", "+": "{1,}", "?": "{0,1}"}
 _SPECIAL: Final = "*?[|^$\\{()+,"
@@ -35,21 +36,21 @@ class _NoSpelling(Exception):
 
 def looks_like_regex(text: str) -> bool:
     """Whether the text has syntax that only a regular expression or a list of names needs. 'orders.*' has none."""
-    return _SIGN_OF_REGEX.search(_without_classes(text)) is not None or len(_listed(text)) > 1
+    return re.search(_SIGN_OF_REGEX, _without_classes(text)) is not None or len(_listed(text)) > 1
 
 
 def must_be_regex(text: str) -> bool:
     """As `looks_like_regex`, for names that can have any character: 'team|*', 'CORP\\*' and 'a,b' can be meant so."""
-    return looks_like_regex(text) and _PROOF_OF_REGEX.search(_without_classes(text)) is not None
+    return looks_like_regex(text) and re.search(_PROOF_OF_REGEX, _without_classes(text)) is not None
 
 
 def _without_classes(text: str) -> str:
-    return _SHELL_CLASS.sub(lambda match: match[1] or "\0", text)
+    return re.sub(_SHELL_CLASS, lambda match: match[1] or "\0", text)
 
 
 def literal_spelling(pattern: str) -> str | None:
     """Return the shell pattern with the same meaning that looks like no regular expression, or None."""
-    spelling = _CLASS_OR_OPERATOR.sub(lambda match: f"[{match[1]}]" if match[1] else match[0], pattern)
+    spelling = re.sub(_CLASS_OR_OPERATOR, lambda match: f"[{match[1]}]" if match[1] else match[0], pattern)
     return None if looks_like_regex(spelling := with_literal_dots(spelling)) else spelling
 
 
@@ -72,7 +73,7 @@ def with_literal_dots(pattern: str) -> str:
 
 def _listed(text: str) -> list[str]:
     """Split at commas, except in a name such as 'CN=app,OU=shop' or 'user=app,client-id=web'."""
-    return [text] if "=" in text else _LIST_COMMA.split(text)
+    return [text] if "=" in text else re.split(_LIST_COMMA, text)
 
 
 class _ExpressionReader:
@@ -81,7 +82,7 @@ class _ExpressionReader:
     def __init__(self, expression: str) -> None:
         if len(expression) > _LENGTH_MAX:
             raise _NoSpelling
-        self._tokens: list[str] = ["", *reversed(_TOKEN.findall(expression))]
+        self._tokens: list[str] = ["", *reversed(re.findall(_TOKEN, expression))]
 
     def patterns(self) -> list[str]:
         patterns = self._anchored()
@@ -151,7 +152,7 @@ def _joined(heads: list[str], tails: list[str]) -> list[str]:
 
 def _character_class(content: str) -> str:
     listed = content.removeprefix("^")
-    tokens = _CLASS_MEMBER.findall(listed)
+    tokens = re.findall(_CLASS_MEMBER, listed)
     if not tokens or "".join(tokens) != listed:
         raise _NoSpelling
     members = sorted(dict.fromkeys(_MEMBERS.get(token, token) for token in tokens), key="-".__eq__)
