@@ -136,6 +136,7 @@ class AclTransition:
         before, going = dict.fromkeys(present), dict.fromkeys(removed)
         self.added = [rule for rule in dict.fromkeys(added) if rule not in before]
         self.removed = [rule for rule in going if rule in before]
+        self.after = [*(rule for rule in before if rule not in going), *self.added]
         self.settings = settings
         self._defaults = (False, True) if settings.allow_without_acl is None else (settings.allow_without_acl,)
         self._acls: dict[str, dict[NamePattern, _PatternAcls]] = {kind: {} for kind in OPERATIONS}
@@ -151,31 +152,14 @@ class AclTransition:
         patterns, pattern = self._acls[rule.resource_type], pattern_of(rule)
         acls = patterns.get(pattern) or patterns.setdefault(pattern, _PatternAcls())
         denies = rule.permission == "deny"
-        host = _matched_host(rule.host, self.settings.parses_hosts is not False)
-        held = _Held(rule, _bits_of(rule.operation, denies), denies, host, exists)
+        host = matched_host(rule.host, self.settings.parses_hosts is not False)
+        held = _Held(rule, bits_of(rule.operation, denies), denies, host, exists)
         acls.by_principal.setdefault(rule.principal, []).append(held)
         acls.covered = acls.covered[0] or exists[0], acls.covered[1] or exists[1]
 
     def changes(self) -> list[AccessChange]:
         """Return every change of access. No two changes overlap."""
         return [change for kind in OPERATIONS for change in self._changes_of(kind)]
-
-    def deciding_after(self, rule: Rule) -> Rule | None:
-        """Return the ACL that, after the change, decides all that `rule` speaks of; None if no single ACL does."""
-        host = _matched_host(rule.host, self.settings.parses_hosts is not False)
-        if host is None or rule.resource_type not in self._acls:
-            return None
-        bits = _bits_of(rule.operation, True) & _all_bits(rule.resource_type)
-        applying = _applying(_held_for(self._chain(rule.resource_type, pattern_of(rule)), rule.principal), host, 1)
-        deciding = _deciding(applying, bits)
-        return deciding[0].rule if deciding and deciding[0].bits & bits == bits else None
-
-    def hosts_within(self, rule: Rule) -> list[str]:
-        """Return the host of `rule`, and the narrower hosts that other ACLs of its principal and resource name."""
-        if rule.host != ANYWHERE or rule.resource_type not in self._acls:
-            return [rule.host]
-        acls = _held_for(self._chain(rule.resource_type, pattern_of(rule)), rule.principal)
-        return sorted({ANYWHERE, *(held.rule.host for held in acls)})
 
     def may_be_open_after(self, rule: Rule) -> bool:
         """Return whether the resource of `rule` has no ACL after the change, and is not known to be closed then."""
@@ -185,14 +169,14 @@ class AclTransition:
 
     def cluster_rights_after(self, rule: Rule) -> list[ClusterRight]:
         """Return the rights on the cluster that, after the change, give operations that the topic ACL `rule` names."""
-        host = _matched_host(rule.host, self.settings.parses_hosts is not False)
-        bits = _bits_of(rule.operation, True) & _BY_CLUSTER
+        host = matched_host(rule.host, self.settings.parses_hosts is not False)
+        bits = bits_of(rule.operation, True) & _BY_CLUSTER
         if host is None or rule.resource_type != "topic" or not bits:
             return []
         if not _covered(self._cluster)[1]:
             return [ClusterRight(None, _operations_in("topic", bits))] if True in self._defaults else []
         principals = {rule.principal}
-        if (rule.principal, rule.permission) == (ANYONE, "deny"):
+        if rule.principal == ANYONE:
             principals.update(name for acls in self._cluster for name in acls.by_principal)
         rights: dict[Rule, int] = {}
         for principal in sorted(principals.difference(self.settings.super_users or ())):
@@ -343,7 +327,7 @@ def _enclosing(host: str, hosts: Collection[str]) -> str | None:
     return max(ranges, key=lambda other: int(other.partition("/")[2]), default=ANYWHERE)
 
 
-def _matched_host(host: str, parses_hosts: bool) -> str | None:
+def matched_host(host: str, parses_hosts: bool) -> str | None:
     """Return one spelling for each address and range; None for a host that matches no client."""
     if host == ANYWHERE:
         return host
@@ -394,7 +378,7 @@ def _deciding(applying: Iterable[_Held], bits: int) -> list[_Held]:
 
 
 @cache
-def _bits_of(operation: str, denies: bool) -> int:
+def bits_of(operation: str, denies: bool) -> int:
     """Return the operations that an ACL denies, or allows together with those that it implies."""
     if operation == "all":
         return -1

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import product
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.acls.access_changes import NamePattern, pattern_of
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
 from logctl.admin.acls.unmatchable import acl_mismatches, principal_warnings
 from logctl.admin.changes.action import action
@@ -211,20 +212,15 @@ class Revoke(NamedTuple):
 
     def _requested(self, rules: Sequence[Rule]) -> Iterator[Rule]:
         """Yield the access that the filter names, as ACLs that need not exist. What the filter leaves open is taken
-        from the ACLs that apply: their principals, or the resources that every user may use."""
+        from the ACLs that apply: the principals of the named resources, or the resources of the named principals."""
         wanted = self.wanted
         permission = "deny" if wanted.permission == "deny" else "allow"
         pattern_type = "prefixed" if wanted.pattern_type == "prefixed" else "literal"
-        wider = Filter(resources=wanted.resources, pattern_type="match", permission=permission)
-        applying = [*filter(wider.matches, rules)]
+        staying = [rule for rule in rules if rule.permission == permission and not wanted.matches(rule)]
         resources = {(kind, name, pattern_type) for kind, name in wanted.resources if name is not None}
         if not wanted.resources:
-            resources = {
-                (rule.resource_type, rule.resource_name, rule.pattern_type)
-                for rule in applying
-                if rule.principal == ANYONE
-            }
-        principals = wanted.principals or {rule.principal for rule in applying}
+            resources = {rule[2:5] for rule in staying if rule.principal in (ANYONE, *wanted.principals)}
+        principals = set(wanted.principals) or _principals_on(resources, staying)
         for principal, host, resource in product(principals, wanted.hosts or (ANYWHERE,), resources):
             for operation in wanted.operations or ("all",):
                 yield Rule(principal, host, *resource, operation, permission)
@@ -238,6 +234,17 @@ class Revoke(NamedTuple):
         option = "--deny-principal" if permission == "deny" else "--principal"
         option = option if self.wanted.principals else f"--permission {permission}"
         return f"no ACL matches ({option} selects {counted(len(others), f'{permission} ACL')})"
+
+
+def _principals_on(resources: Iterable[tuple[str, str, str]], rules: Sequence[Rule]) -> set[str]:
+    """Return the principals with an ACL on any name of the resources (type, name and pattern type); only `User:*` if
+    that is one of them."""
+    principals: set[str] = set()
+    for kind, name, pattern_type in resources:
+        named = NamePattern("", True) if name == "*" else NamePattern(name, pattern_type == "prefixed")
+        patterns = ((rule.principal, pattern_of(rule)) for rule in rules if rule.resource_type == kind)
+        principals.update(principal for principal, other in patterns if named.has(other.name) or other.has(named.name))
+    return {ANYONE} if ANYONE in principals else principals
 
 
 def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:

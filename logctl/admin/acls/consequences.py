@@ -12,7 +12,7 @@ from typing import Any, Final
 from logctl.admin.acls.access_changes import ACCESS, DELETE_RECORDS, AccessChange, AclTransition, NamePattern
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
 from logctl.admin.acls.acls import list_rules
-from logctl.admin.acls.explanations import AccessCase, explain
+from logctl.admin.acls.explanations import AccessCase, acl_command, explain
 from logctl.admin.acls.kept_access import ROWS_SHOWN, left_open, overruled, planned_rules, requested_transition
 from logctl.admin.acls.principals import unknown_users
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
@@ -55,9 +55,7 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     own = [change for change in changes if not (plan.state_files and _is_hypothetical(change))]
     yield from _own_losses(own, operator, settings)
     yield from access_rows(changes, topics, limit, warns_of_hypotheses=not plan.state_files)
-    yield from overruled(requested_transition(plan, present, settings), limit)
-    yield from left_open(transition)
-    yield from kept_by_cluster(transition, operator, limit)
+    yield from _kept_access(plan, present, settings, operator)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
     yield from _unknown_resources(plan, session, transition.added, topics)
@@ -68,17 +66,21 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 def check_access(plan: Plan, session: Session) -> Iterator[Remains]:
     """Yield the access that is still not as the grant or the revocation requested."""
-    added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
-    present, settings, _ = _read_acls(session, added)
-    requested = requested_transition(plan, present, settings)
-    limit = plan.list_limit(ROWS_SHOWN)
-    kept = list(overruled(requested, limit))
-    if added or removed:
-        changed = requested_transition(plan._replace(aims={}), present, settings)
-        kept += [*left_open(changed), *kept_by_cluster(changed, _operator(session), limit)]
-    else:
-        kept += [*left_open(requested)] or kept_by_cluster(requested, _operator(session), limit)
+    present, settings, _ = _read_acls(session, planned_rules(plan, "acl.grant"))
+    kept = _kept_access(plan, present, settings, _operator(session))
     yield from (Remains(entry) for entry in kept if entry.severity is Severity.WARNING)
+
+
+def _kept_access(
+    plan: Plan, present: Sequence[Rule], settings: AuthorizerSettings, operator: str | None
+) -> list[Consequence]:
+    """Return the access that is not as requested, the same before and after the change."""
+    requested, limit = requested_transition(plan, present, settings), plan.list_limit(ROWS_SHOWN)
+    kept, opened = list(overruled(requested, limit)), list(left_open(requested))
+    if planned_rules(plan, "acl.grant") or planned_rules(plan, "acl.revoke"):
+        changed = requested_transition(plan._replace(aims={}), present, settings) if plan.aims else requested
+        return [*kept, *opened, *kept_by_cluster(changed, operator, limit)]
+    return [*kept, *(opened or kept_by_cluster(requested, operator, limit))]
 
 
 def _read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], AuthorizerSettings, bool]:
@@ -250,8 +252,10 @@ def kept_by_cluster(transition: AclTransition, operator: str | None, limit: int 
             for rule, operations in rules.items()
         )
         severity, cause = Severity.WARNING, f"by: {deciding}"
-        advice = "a right on the cluster outweighs a topic's ACLs, so revoke that ACL or replace it with narrower ones"
-        if deciding is None:
+        if deciding is not None:
+            command = acl_command("revoke", deciding)
+            advice = f"a right on the cluster outweighs a topic's ACLs; to end all that this ACL allows: {command}"
+        else:
             cause = f"the cluster has no ACL, and {ALLOW_WITHOUT_ACL}=true"
             if settings.allow_without_acl is None:
                 cause = f"if {ALLOW_WITHOUT_ACL}=true, which the brokers do not show: the cluster has no ACL"

@@ -3,6 +3,8 @@
 The decision is that of logctl nodes (`security/acl_index.py`), on the ACLs that any cluster lists. Settings of the
 brokers count too: `super.users` and `allow.everyone.if.no.acl.found`. Apache Kafka does not show their values. Where
 the answer depends on the second one, or on a host that was not named, it is neither yes nor no.
+
+The answer holds for a real client, which cannot read or write where `describe` is denied.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from logctl.admin.acls.rules import (
     ANYONE,
     ANYWHERE,
     CLUSTER_NAME,
+    NEEDS_DESCRIBE,
     OPERATIONS,
     Filter,
     Rule,
@@ -166,6 +169,8 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
     """Return the answer for one host. A right on the cluster is enough for some requests, whatever the resource's ACLs
     say."""
     own = _explain_right(rules, case, settings)
+    if case.operation in NEEDS_DESCRIBE.get(case.resource_type, ()):
+        return _with_lookup(own, _explain_right(rules, case._replace(operation="describe"), settings))
     for alternative in _alternatives(case):
         wider = _explain_right(rules, alternative, settings)
         if wider.allowed and own.allowed:
@@ -179,6 +184,21 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
             changes = wider.changes if wider.allowed else own.changes
             return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes, bool(wider.rules))
     return own
+
+
+def _with_lookup(own: Explanation, lookup: Explanation) -> Explanation:
+    """Return the answer for a client that needs `describe` first. Allowing the operation implies `describe`, so only a
+    deny ACL can stop the lookup."""
+    denials = tuple(rule for rule in lookup.rules if rule.permission == "deny" and rule not in own.rules)
+    if not denials:
+        return own
+    target = "the topic's partitions" if own.case.resource_type == "topic" else "the coordinator"
+    reason = f"clients need describe to find {target}, and the ACL '{denials[0]}' denies that"
+    lifts = tuple(acl_command("revoke", rule) for rule in denials)
+    if own.allowed:
+        return Explanation(own.case, False, f"{own.reason}, but {reason}", denials + own.rules, lifts)
+    rules = own.rules + denials
+    return own._replace(reason=f"{own.reason}; also, {reason}", rules=rules, changes=own.changes + lifts)
 
 
 def _alternatives(case: AccessCase) -> Iterator[AccessCase]:

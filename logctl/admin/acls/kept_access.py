@@ -3,26 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 from logctl.admin.acls.access_changes import AclTransition
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
 from logctl.admin.acls.explanations import acl_command
-from logctl.admin.acls.rules import OPERATIONS, Rule, rule_from
+from logctl.admin.acls.overruling import Overruling, overrulings
+from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, NEEDS_DESCRIBE, OPERATIONS, Rule, rule_from
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.listings.wording import counted, join_names
 from logctl.common.system import shell_words
 
 ROWS_SHOWN: Final = 8
-
-
-class _KeptAccess(NamedTuple):
-    """One operation of the `requested` ACL, and the ACL that decides that operation against the request."""
-
-    requested: Rule
-    operation: str
-    deciding: Rule
+_COMMANDS_SHOWN: Final = 8
 
 
 def planned_rules(plan: Plan, action: str) -> list[Rule]:
@@ -40,80 +34,118 @@ def requested_transition(plan: Plan, present: Iterable[Rule], settings: Authoriz
 
 
 def overruled(transition: AclTransition, limit: int = ROWS_SHOWN) -> Iterator[Consequence]:
-    """Yield the changed ACLs whose purpose another ACL, or super.users, defeats."""
+    """Yield the access that other ACLs, or super.users, keep as it was: a warning for each principal and resource."""
+    yield from _super_users(transition)
+    kept: dict[tuple[str, ...], list[Overruling]] = {}
+    for entry in overrulings(transition):
+        kept.setdefault((entry.overlap.principal, *entry.requested[2:5], entry.deciding.permission), []).append(entry)
+    groups = list(kept.values())
+    yield from (_kept_warning(group, transition) for group in groups[:limit])
+    if rest := [entry for group in groups[limit:] for entry in group]:
+        acls = [*map(str, dict.fromkeys(entry.requested for entry in rest))]
+        principals = list(dict.fromkeys(entry.overlap.principal for entry in rest))
+        message = f"other ACLs overrule {counted(len(acls), 'more change')}, for {join_names(principals)}"
+        advice = "`logctl acl explain` gives the commands for each principal and resource"
+        yield warning("more-acls-overruled", message, advice, acls=acls, principals=principals)
+
+
+def _super_users(transition: AclTransition) -> Iterator[Consequence]:
     added, super_users = set(transition.added), transition.settings.super_users or ()
-    kept: dict[tuple[str, str, bool], list[_KeptAccess]] = {}
-    is_restricted: dict[str, bool] = {}
-    for rule in (*transition.added, *transition.removed):
-        should_allow = (rule.permission == "allow") == (rule in added)
-        if rule.principal in super_users:
-            is_restricted[rule.principal] = is_restricted.get(rule.principal) or not should_allow
-            continue
-        hosts = [rule.host] if rule in added else transition.hosts_within(rule)
-        for access in _decisions(transition, rule, hosts):
-            is_replacement = access.deciding in added and rule not in added
-            if (access.deciding.permission == "allow") != should_allow and not is_replacement:
-                kept.setdefault((rule.principal, rule.resource, should_allow), []).append(access)
-    for principal in sorted(is_restricted):
+    rules = (*transition.added, *transition.removed)
+    restricted = {rule.principal for rule in rules if (rule.permission == "deny") == (rule in added)}
+    for principal in sorted({rule.principal for rule in rules}.intersection(super_users)):
         message = f"{principal} is a super user, to whom ACLs do not apply"
-        if is_restricted[principal]:
+        if principal in restricted:
             advice = "to end the access, remove the user from super.users and restart the nodes"
             yield warning("super-user", message, advice, principal=principal)
         else:
             yield note("super-user", message, principal=principal)
-    groups = list(kept.values())
-    yield from map(_kept_warning, groups[:limit])
-    if rest := list(dict.fromkeys(str(access.requested) for group in groups[limit:] for access in group)):
-        yield warning("more-acls-overruled", f"other ACLs overrule {counted(len(rest), 'more change')}", acls=rest)
+    if ANYONE in restricted and (names := sorted(super_users)):
+        yield note("super-users-exempt", f"super users keep all access: {join_names(names)}", principals=names)
 
 
-def _decisions(transition: AclTransition, rule: Rule, hosts: Sequence[str]) -> Iterator[_KeptAccess]:
-    for operation in OPERATIONS.get(rule.resource_type, ()) if rule.operation == "all" else (rule.operation,):
-        for host in hosts:
-            if deciding := transition.deciding_after(rule._replace(operation=operation, host=host)):
-                yield _KeptAccess(rule, operation, deciding)
-
-
-def _kept_warning(group: Sequence[_KeptAccess]) -> Consequence:
-    """Return the warning for one principal and resource."""
-    first = group[0].requested
-    deciding = list(dict.fromkeys(access.deciding for access in group))
-    operations = list(dict.fromkeys(access.operation for access in group))
+def _kept_warning(group: Sequence[Overruling], transition: AclTransition) -> Consequence:
+    """Return the warning for one principal and one requested resource."""
+    first = group[0].overlap
+    deciding = list(dict.fromkeys(entry.deciding for entry in group))
+    operations = list(dict.fromkeys(operation for entry in group for operation in entry.operations))
     names = "all" if len(operations) == len(OPERATIONS[first.resource_type]) > 1 else ", ".join(operations)
-    if deciding[0].permission == "allow":
-        kind, state, advice = "access-kept", "allowed", _ending_advice(group)
+    resources = join_names(dict.fromkeys(entry.overlap.resource for entry in group))
+    hosts = dict.fromkeys(entry.overlap.host for entry in group)
+    origin = "" if ANYWHERE in hosts else f" from {join_names(hosts)}"
+    cause = join_names(deciding)
+    if first.permission == "allow":
+        kind, state, advice = "access-kept", "allowed", _ending_advice(group, transition)
     else:
-        kind, state = "access-withheld", "denied"
-        advice = f"to lift the denial: {shell_words.chain([acl_command('revoke', rule) for rule in deciding])}"
-    message = f"{first.principal}: {names} on {first.resource} stays {state} (by: {join_names(deciding, 1)})"
-    requested = dict.fromkeys(str(access.requested) for access in group)
-    return warning(kind, message, advice, acls=list(requested), decided_by=str(deciding[0]))
+        kind, state, advice = "access-withheld", "denied", _lifting_advice(deciding)
+        if any(entry.deciding.operation == "describe" and entry.operations != ("describe",) for entry in group):
+            cause += "; clients need describe first"
+    message = f"{first.principal}: {names} on {resources}{origin} stays {state} (by: {cause})"
+    requested = [*map(str, dict.fromkeys(entry.requested for entry in group))]
+    texts = [*map(str, deciding)]
+    return warning(kind, message, advice, acls=requested, decided_by=texts[0], overruled_by=texts)
 
 
-def _ending_advice(group: Sequence[_KeptAccess]) -> str:
-    """Return the commands that end the access. An ACL that allows more than was to be revoked stays, and a deny ACL
-    overrides it. An operation that a remaining right implies gets no command, since that right needs the operation."""
-    commands: dict[tuple[str, Rule], list[str]] = {}
-    for requested, operation, deciding in group:
-        if deciding.operation not in (operation, "all"):
-            continue
-        is_named = (deciding.principal, deciding.resource_name) == (requested.principal, requested.resource_name)
-        if is_named and requested.operation in (deciding.operation, "all") and requested.host in (deciding.host, "*"):
-            verb, rule = "revoke", deciding
-        else:
-            pattern_type = deciding.pattern_type if is_named else requested.pattern_type
-            verb, rule = "grant", requested._replace(permission="deny", pattern_type=pattern_type)
-        commands.setdefault((verb, rule._replace(operation="")), []).append(rule.operation)
-    lines = [
-        acl_command(verb, rule, ["all"] if verb == "grant" and "all" in operations else [*dict.fromkeys(operations)])
-        for (verb, rule), operations in commands.items()
+def _lifting_advice(denials: Sequence[Rule]) -> str:
+    shown = denials[:_COMMANDS_SHOWN]
+    which = "the denial" if len(shown) == len(denials) else f"the first {len(shown)} of {len(denials):,} denials"
+    return f"to lift {which}: {shell_words.chain([acl_command('revoke', rule) for rule in shown])}"
+
+
+def _ending_advice(group: Sequence[Overruling], transition: AclTransition) -> str:
+    """Return the commands that end the access. An ACL is revoked if it allows nothing but the requested access.
+    Otherwise a deny ACL overrides it, and so it does if there are many ACLs, or if a resource without ACLs is open."""
+    is_many = len({entry.deciding[:5] for entry in group}) > _COMMANDS_SHOWN
+    may_revoke = not is_many and not transition.settings.allow_without_acl
+    revoked = dict.fromkeys(entry.deciding for entry in group if may_revoke and _is_requested(entry))
+    denied: dict[Rule, None] = {}
+    for requested, deciding, overlap, operations in group:
+        if deciding not in revoked:
+            scope = requested._replace(principal=overlap.principal) if is_many else overlap
+            # A denial of `all` would also defeat the ACLs that the change adds.
+            names = operations if transition.added else (requested.operation,)
+            denied.update({scope._replace(operation=name): None for name in names})
+    aim = "to end the access"
+    stopped = NEEDS_DESCRIBE.get(group[0].overlap.resource_type, ())
+    if stopped and any(rule.operation == "describe" for rule in denied):
+        aim += f", which also stops clients that {' or '.join(stopped)}"
+    lines = [*_commands("revoke", revoked), *_commands("grant", map(_denial_of, denied))]
+    return f"{aim}: {shell_words.chain(lines)}"
+
+
+def _is_requested(entry: Overruling) -> bool:
+    """Return whether the deciding ACL allows only what was to be revoked. A prefix counts as named by its text, since
+    `--pattern prefixed` is easily forgotten."""
+    requested, deciding, overlap, _ = entry
+    return overlap[:4] == deciding[:4] and requested.operation in (deciding.operation, "all")
+
+
+def _denial_of(rule: Rule) -> Rule:
+    if rule.resource_type == "cluster":
+        rule = rule._replace(resource_name=CLUSTER_NAME, pattern_type="literal")
+    return rule._replace(permission="deny")
+
+
+def _commands(verb: str, rules: Iterable[Rule]) -> list[str]:
+    """Return one command for all ACLs that differ only in their operations."""
+    operations: dict[Rule, list[str]] = {}
+    for rule in dict.fromkeys(rules):
+        operations.setdefault(rule._replace(operation=""), []).append(rule.operation)
+    return [
+        acl_command(verb, rule, ["all"] if verb == "grant" and "all" in names else names)
+        for rule, names in operations.items()
     ]
-    return f"to end the access: {shell_words.chain(lines)}" if lines else ""
 
 
 def left_open(transition: AclTransition) -> Iterator[Consequence]:
     """Yield that the principals of a revocation keep their access to the resources that have no ACL."""
-    revoked = [rule for rule in transition.removed if rule.permission == "allow" and transition.may_be_open_after(rule)]
+    revoked = [
+        rule
+        for rule in transition.removed
+        if rule.permission == "allow"
+        and rule.operation in ("all", *OPERATIONS.get(rule.resource_type, ()))
+        and transition.may_be_open_after(rule)
+    ]
     if revoked:
         resources, principals = (
             sorted({rule.resource for rule in revoked}),
@@ -125,4 +157,7 @@ def left_open(transition: AclTransition) -> Iterator[Consequence]:
             f"without an ACL, {condition} {ALLOW_WITHOUT_ACL}=true"
         )
         advice = "to close a resource, give its intended clients their ACLs with `logctl acl grant`"
+        if len({rule[:5] for rule in revoked}) <= _COMMANDS_SHOWN:
+            commands = shell_words.chain(_commands("grant", map(_denial_of, revoked)))
+            advice = f"to end the access, also for all other users without an ACL: {commands}"
         yield warning("access-open", message, advice, resources=resources, principals=principals)

@@ -44,6 +44,8 @@ OPERATIONS: Final = {
     "user": ("create-tokens", "describe-tokens"),
 }
 """What can be done to each type of resource, besides 'all'."""
+NEEDS_DESCRIBE: Final = {"topic": ("read", "write"), "group": ("read",), "transactional-id": ("write",)}
+"""The operations before which a client looks up the topic's leaders or the coordinator. The lookup needs `describe`."""
 
 
 def code_of(what: str, word: str) -> int:
