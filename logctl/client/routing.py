@@ -5,7 +5,7 @@ Theory of operation
 `DESTINATION` has the kind of broker for each API. `Cluster.ask` sends a request there, and repeats it after refreshing
 the metadata while the error code means "not here" or "not yet" and the deadline allows; then the caller gets the last
 response with its errors. A request whose connection broke is repeated when the broker cannot have received it or
-when it changes nothing.
+when it changes nothing, unless the broker always closes the connection at that request (`ClosesAtRequest`).
 
 A change whose answer was lost with its controller is repeated until the deadline, if a second copy does no harm
 (`_is_idempotent`). The new controller then carries out the change, or answers that its result exists already;
@@ -26,7 +26,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
 
-from logctl.client.connection.client import Client, Gathered, Lost
+from logctl.client.connection.client import Client, ClosesAtRequest, Gathered, Lost
 from logctl.client.connection.dial import AdvertisedUnreachable
 from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Backoff, Deadline
@@ -211,6 +211,8 @@ class Cluster:
         """The topics that were last made of metadata, by name; their unchanged parts are used again."""
         self.reading: Reading | None = None
         self.checks_mappings = True
+        self.selects_settings = True
+        """False once a broker has closed the connection at a DescribeConfigs request that names settings."""
         self._identified: dict[ClusterBroker, bool] = {}
         """The brokers whose identity was tested; False if the broker did not answer."""
         self._entrance: Address | None = None
@@ -283,7 +285,7 @@ class Cluster:
 
     def _recover(self, failure: Unreachable, deadline: Deadline) -> None:
         """After a lost broker: find another way in. Raises when there is none."""
-        if self._entrance is None or deadline.expired:
+        if self._entrance is None or deadline.expired or isinstance(failure, ClosesAtRequest):
             raise failure
         self._entrance = None
         self.refresh(deadline)

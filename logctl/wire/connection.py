@@ -226,7 +226,8 @@ class ClientConversation:
         try:
             response = self._decoded(frame, request, version)
         except MalformedMessage as problem:
-            raise OperationFailed(f"{self._peer} sent a response that cannot be read: {problem}") from None
+            unreadable = f"{self._peer} sent a response that cannot be read: {problem}"
+            raise OperationFailed(f"{unreadable} ({API[request.api_key].name} version {version})") from None
         self.pending.popleft()
         if request.api_key == API_VERSIONS and not self.negotiated:
             self._learn_versions(response, version)

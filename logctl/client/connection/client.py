@@ -3,6 +3,9 @@
 `submit` sends a request, and `wait` serves all connections until the given calls are done or the deadline has passed;
 `ask` is both for a single request. A client belongs to one thread. Other threads may cancel its deadline, and read
 `requests_sent`, `bytes_sent` and `bytes_received`.
+
+A broker that cannot handle a request may close the connection, which also fails the requests behind that request. So a
+lookup whose connection broke is repeated on a connection of its own (`_ask_alone`).
 """
 
 from __future__ import annotations
@@ -11,12 +14,14 @@ import math
 import selectors
 import time
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, Generic, NamedTuple, TypeVar
 
 from logctl.client.connection.call import Call, Traffic
 from logctl.client.connection.cluster_identity import ExpectedCluster, OtherCluster
 from logctl.client.connection.link import Address, Link, State
 from logctl.client.deadline import LOOK_AGAIN_S, Deadline, this_thread
+from logctl.client.metadata_request import metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.system.posix_only import NO_CLUSTER_HINT
 from logctl.common.system.sockets import ready_sockets
@@ -32,6 +37,11 @@ _NEXT_ANSWER_AFTER_S: Final = 5.0
 _LEAST_PATIENCE_S: Final = 0.25
 _CONNECT_SHARE: Final = 6
 """One of several brokers may take this part of the time left to connect: a sixth."""
+_LOOKUPS: Final = ("Describe", "List", "GroupDescribe", "OffsetFetch", "FindCoordinator")
+"""Parts of the names of the APIs that change nothing, keep no session and are answered without waiting."""
+_CLOSINGS: Final = 2
+_ALONE_S: Final = 5.0
+"""How long repeating a lookup may take, or a third of the time left if that is less."""
 _SILENCE_HINT: Final = (
     "if the address is right, the broker's process may hang or its disk may have stalled: "
     "check the node's log and, on a logctl node, the metric logctl_log_dir_stalled"
@@ -43,6 +53,10 @@ AnswerT = TypeVar("AnswerT")
 
 class Lost(Unreachable):
     """The connection broke after the request had been sent: the broker may have acted on it."""
+
+
+class ClosesAtRequest(Lost):
+    """A running broker closes the connection whenever it gets this request, so a retry is useless."""
 
 
 class Gathered(NamedTuple, Generic[KeyT, AnswerT]):
@@ -176,7 +190,7 @@ class Client:
         """The response of one broker. Raises Unreachable, NotOffered, or DeadlineExceeded when it does not answer."""
         call = self.submit(address, request)
         self.wait([call], deadline)
-        return self.finish(call, deadline)
+        return self._finish_or_repeat(call, deadline)
 
     def ask_one_of(
         self, addresses: Sequence[Address], request: RequestMessage[ResponseT], deadline: Deadline
@@ -194,7 +208,7 @@ class Client:
         for call in calls:
             if call is not chosen and not call.done:
                 self._give_up(call, deadline)
-        return self.finish(chosen, deadline)
+        return self._finish_or_repeat(chosen, deadline)
 
     def _give_time(self, calls: Sequence[Call[Message]], deadline: Deadline) -> None:
         """Wait as long as the last broker may take to connect, and then to answer."""
@@ -221,7 +235,7 @@ class Client:
         answers, missing = {}, {}
         for name, call in calls.items():
             try:
-                answers[name] = self.finish(call, deadline)
+                answers[name] = self._finish_or_repeat(call, deadline)
             except LogctlError as error:
                 missing[name] = error.with_traceback(None)  # a cycle with the frames would keep the callers' data
         return Gathered(answers, missing)
@@ -236,6 +250,43 @@ class Client:
         if call.sent and isinstance(call.error, Unreachable) and not isinstance(call.error, OtherCluster):
             raise Lost(f"{call.error.message} after the {call.name} request was sent", call.error.hint)
         return call.result()
+
+    def _finish_or_repeat(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
+        """Do the same as `finish`, but repeat a lookup whose connection broke."""
+        try:
+            return self.finish(call, deadline)
+        except Lost:
+            if deadline.expired or not any(part in call.name for part in _LOOKUPS):
+                raise
+            if (response := self._ask_alone(call, deadline.at_most(min(_ALONE_S, deadline.left_s / 3)))) is None:
+                raise
+            return response
+
+    def _ask_alone(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT | None:
+        """Repeat the call on new connections that carry no other call; None if the broker is not serving.
+
+        Raises ClosesAtRequest if the broker closes two connections at the request, and answers Metadata before,
+        between and after. A broker that stops, starts or refuses the login does not answer these.
+        """
+        assert call.link is not None
+        address = call.link.address
+        with Client([address], self._client_id, self._access) as alone, suppress(LogctlError):
+            alone.expected_cluster, alone.fallback, alone._traffic = self.expected_cluster, self.fallback, self._traffic
+            for _ in range(_CLOSINGS):
+                alone.ask(address, metadata_request(), deadline)
+                again: Call[ResponseT] = Call(call.request, call.max_version)
+                alone._link(address).submit(again)
+                alone.wait([again], deadline)
+                with suppress(Lost):
+                    return alone.finish(again, deadline)
+            alone.ask(address, metadata_request(), deadline)
+            call.error = ClosesAtRequest(
+                f"{address}: the broker closes the connection at the {call.name} request, although it answers others",
+                f"look for the reason in the broker's log; the broker may not support this use of {call.name}",
+            )
+        if isinstance(call.error, ClosesAtRequest):
+            raise call.error from None
+        return None
 
     def _give_up(self, call: Call[Message], deadline: Deadline) -> None:
         """Fail the call. The calls of other reads that take turns with this read keep their own deadlines."""
