@@ -18,11 +18,12 @@ from logctl.admin.groups.stored_offsets import StoredOffsets, TopicLookups, posi
 from logctl.admin.groups.streams_ownership import is_purged_by
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
+from logctl.client.admin.group_kinds import CLASSIC, IDLE_STATES, NOWHERE, SHARE, UNDESCRIBED, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries
 from logctl.client.admin.partition_offsets import Edges, edges
 from logctl.client.admin.share_windows import NO_REPORT, share_reports
+from logctl.client.connection.client import ClosesAtRequest
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -43,13 +44,15 @@ def lag_of_groups(
     without_markers: bool = False,
     topics: Collection[str] | None = None,
     keeps_all: bool = False,
+    needs_members: bool = True,
 ) -> FoundGroups:
     """Return a GroupLag for each selected group.
 
     `times`: how precisely to read the ages of the oldest unread records. `without_markers`: even without
     ages, transaction markers are no lag. `topics` limits the result to these topics and the groups that read them;
-    with `keeps_all` the other groups stay, without partitions. Raises OperationFailed, with similar names, if none of
-    the named groups exists.
+    with `keeps_all` the other groups stay, without partitions. Without `needs_members`, a group that its coordinator
+    cannot describe has a lag as well as a failure. Raises OperationFailed, with similar names, if none of the named
+    groups exists.
     """
     coordinators = Coordinators(cluster)
     if cluster.reading is not None:
@@ -59,7 +62,7 @@ def lag_of_groups(
     metadata = TopicLookups(cluster, failures, deadline)
     if topics is not None:
         metadata.restrict(topics)
-    groups, positions = _groups_and_positions(coordinators, selected, failures, metadata, deadline)
+    groups, positions = _groups_and_positions(coordinators, selected, failures, metadata, needs_members, deadline)
     readers = {name: owners_of(groups[name]) for name in positions}
     if topics is not None:
         positions, readers = _of_topics(positions, readers, set(topics))
@@ -98,6 +101,7 @@ def _groups_and_positions(
     wanted: Mapping[str, GroupOverview | None],
     failures: dict[str, LogctlError],
     metadata: TopicLookups,
+    needs_members: bool,
     deadline: Deadline,
 ) -> tuple[dict[str, Group], dict[str, StoredOffsets]]:
     """Describe the groups and fetch their positions. A reading asks for the commits before it has the groups' types."""
@@ -112,6 +116,12 @@ def _groups_and_positions(
             lambda: fetch_entries(coordinators.copy(), names, deadline, needed=metadata.partitions or ()),
         )
     groups = existing_groups(coordinators.cluster, described, failures, deadline)
+    for name, error in described.failures.items():
+        if isinstance(error, ClosesAtRequest) and not needs_members:
+            kind = listed.kind.lower() if (listed := wanted[name]) else CLASSIC
+            groups[name] = Group(name, kind, UNDESCRIBED, "", "", coordinators.of.get(name, NOWHERE), ())
+            missing = f"the state and the members of group {name} are missing"
+            failures[name] = ClosesAtRequest(f"{missing}: {error.message}", error.hint)
     return groups, positions_of(coordinators, groups, failures, deadline, metadata, fetched)
 
 

@@ -337,6 +337,8 @@ class _Judge:
             return ALL_READ
         if outage := self._evidence.outage:
             return LagVerdict(None, f"the consumer is not judged while {outage}")
+        if self._group.hides_members:
+            return LagVerdict(None, "the broker does not describe the group's members")
         if not self._has_consumer(position):
             return self._without_consumer(position, slow)
         if entry.may_be_markers and position.still_s > min(self._allowance_s, self._patience_s / 2):

@@ -66,7 +66,9 @@ class LagMonitor:
         `of_faults`: estimates are enough for the groups that kept up in the last sample, unless consumers have
         quotas, which are compared with the sizes of records."""
         try:
-            sample = lag_of_groups(cluster, self._wanted, deadline, times=AgePrecision.NONE, topics=self._topics)
+            sample = lag_of_groups(
+                cluster, self._wanted, deadline, times=AgePrecision.NONE, topics=self._topics, needs_members=False
+            )
             at_s, wall_ms = self._clock(), now_ms()
             lags = self._selected_lags(cluster, sample, deadline)
             limit = deadline if times is AgePrecision.EXACT else deadline.at_most(deadline.left_s / 3)

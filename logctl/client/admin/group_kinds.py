@@ -48,6 +48,8 @@ STATES: Final = (
 )
 """As Kafka names them; which of them there are depends on the type."""
 
+UNDESCRIBED: Final = "Unknown"
+"""The state of a group that its coordinator did not describe."""
 IDLE_STATES: Final = ("empty", "dead")
 """States, in lower case, of groups without members."""
 _REBALANCING_STATES: Final = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
@@ -108,6 +110,12 @@ class Group(NamedTuple):
     def idle(self) -> bool:
         """Whether the group has no members."""
         return self.state.lower() in IDLE_STATES
+
+    @property
+    def hides_members(self) -> bool:
+        """Whether the group may have members that were not described. Tansu describes a running group as stable,
+        with the epoch -1 and no members."""
+        return not self.members and (self.state == UNDESCRIBED or (self.state, self.epoch) == ("Stable", -1))
 
     @property
     def is_rebalancing(self) -> bool:
