@@ -69,6 +69,7 @@ from logctl.admin.changes.state_check import (
 )
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
+from logctl.client.connection.client import ClosesAtRequest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.validation import unvalidated_sentence
@@ -447,7 +448,13 @@ class _Run:
             seen_now = {event.change.resource for event in there}
             expected = [change for change in expected if change.resource not in seen_now]
             if expected and (self._deadline.expired or any(BY_STEP in (change.after or {}) for change in expected)):
-                raise self._doubt or _not_seen(expected, self._deadline)
+                raise self._doubt or _not_seen(expected, self._accepted, self._deadline)
+            failures = [now.failures.get(change.resource.name) for change in expected]
+            if failures and all(isinstance(failure, ClosesAtRequest) for failure in failures):
+                raise self._doubt or DeadlineExceeded(
+                    f"the change to {expected[0].resource} was sent, but its result cannot be read: {failures[0]}",
+                    "check the result with another client",
+                )
             if expected:
                 yield Waiting(len(expected), total)
                 backoff.pause(self._deadline if patience.expired else patience)
@@ -483,8 +490,9 @@ class _Run:
     def _observe(self, expected: Sequence[Change]) -> Snapshot:
         try:
             return observe(self._session, self._plan.wants)
-        except (Unreachable, DeadlineExceeded):
-            return Snapshot(failures={change.resource.name: _UNSEEN for change in expected})
+        except (Unreachable, DeadlineExceeded) as error:
+            failure = error if isinstance(error, ClosesAtRequest) else _UNSEEN
+            return Snapshot(failures={change.resource.name: failure for change in expected})
 
     # -- the end -----------------------------------------------------------------------------------------------------
 
@@ -537,10 +545,11 @@ def _outcome_of(error: LogctlError) -> str:
 _UNSEEN: Final = OperationFailed("the cluster's state could not be read")
 
 
-def _not_seen(changes: Sequence[Change], deadline: Deadline) -> DeadlineExceeded:
+def _not_seen(changes: Sequence[Change], accepted: set[Resource], deadline: Deadline) -> DeadlineExceeded:
     names = ", ".join(str(change.resource) for change in changes[:5])
     look = resource_kind(changes[0].resource.kind).shown_by
+    outcome = "accepted" if all(change.resource in accepted for change in changes) else "sent"
     return DeadlineExceeded(
-        f"the change to {names} was accepted, but its result is not visible after {deadline.timeout_s:g} s",
+        f"the change to {names} was {outcome}, but its result is not visible after {deadline.timeout_s:g} s",
         f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",
     )

@@ -31,6 +31,7 @@ from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapsh
 from logctl.admin.changes.state_check import (
     ChangeState,
     about,
+    agrees,
     stale,
     standings,
     state_of,
@@ -41,6 +42,7 @@ from logctl.admin.journal.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.journal.recorded_clusters import refuse_other_cluster
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.tier_undo import without_lower_retention
+from logctl.admin.journal.unrecorded import unrecorded_settings
 from logctl.admin.plugins import hooks
 from logctl.common.errors import OperationFailed, StalePlan
 
@@ -119,6 +121,10 @@ class UndoPlan(NamedTuple):
             raise OperationFailed(
                 f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps, self.target)
             )
+        unrecorded = tuple(unrecorded_settings(plan, self.record.verified, snapshot, if_unread=not steps))
+        if unrecorded and not steps:
+            hint = "set the earlier value with `logctl config set`"
+            raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(unrecorded)}", hint)
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
         left_out = (f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)
         undo = Plan(
@@ -128,7 +134,7 @@ class UndoPlan(NamedTuple):
             ),
             steps=tuple(_undo_step(plan, _in_present_order(step, snapshot)) for step in kept),
             notes=() if steps else (self._nothing_to_undo(plan, snapshot),),
-            not_undone=(*dict.fromkeys(left_out), *vanished_warnings(plan, snapshot)),
+            not_undone=(*dict.fromkeys(left_out), *unrecorded, *vanished_warnings(plan, snapshot)),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
             undoes=self.record.plan_id,
@@ -139,8 +145,10 @@ class UndoPlan(NamedTuple):
 
     def _nothing_to_undo(self, plan: Plan, snapshot: Snapshot) -> str:
         """Return the note of an undo without steps, with the reason."""
+        verified = self.record.verified
         had_effect = any(
-            change.resource in self.record.verified and change.before != change.after for change in plan.changes
+            resource in verified and before != after and not agrees(verified[resource], before, snapshot.types)
+            for resource, before, after in plan.changes
         )
         is_reverted = had_effect and not vanished_warnings(plan, snapshot)
         reason = "a later change has already reverted the plan" if is_reverted else "none of its steps is in effect"
