@@ -17,6 +17,7 @@ from logctl import __version__
 from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
+from logctl.client.description import refuse_broken_api
 from logctl.client.routing import Cluster, NeedsKRaft, refusal
 from logctl.wire.api import API, BY_NAME, OWN_KEYS
 
@@ -166,6 +167,7 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
         raise NeedsKRaft(f"this cluster uses ZooKeeper, and {api} requires a cluster with a KRaft quorum", hint)
     if offered is None:
         raise lacking(api)
+    refuse_broken_api(cluster, api, deadline)
     lowest, highest = offered
     if lowest > ours.highest or highest < BY_NAME[api].request.versions.lowest:
         raise NotOffered(

@@ -19,6 +19,7 @@ import re
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.vendors import VENDORS, Vendor
@@ -91,7 +92,8 @@ class ClusterDescription(NamedTuple):
             return self._from_table(name, name, Support.REFUSED)
         if self.is_standard or name in (listed or ()):
             return self._from_table(name, name, Support.OFFERED)
-        return self._from_table(name, name, Support.UNKNOWN if listed is None else Support.IGNORED)
+        is_unknown = listed is None or self.fact(Trait.SETTING_SOURCES).obstacle
+        return self._from_table(name, name, Support.UNKNOWN if is_unknown else Support.IGNORED)
 
     def _from_table(self, key: Trait | str, subject: str, default: Support) -> ClusterFact:
         support = self.vendor.facts[key][0] if self.vendor and key in self.vendor.facts else default
@@ -107,6 +109,17 @@ def has_trait(cluster: Cluster, trait: Trait) -> bool:
     """Return whether the cluster has a trait that its list of APIs alone reveals."""
     is_kafka_4_4 = trait is Trait.SHARE_START_AT_ZERO and cluster.offers("UnregisterController")
     return is_kafka_4_4 or cluster.offers(_APIS[trait])
+
+
+def refuse_broken_api(cluster: Cluster, api: str, deadline: Deadline) -> None:
+    """Raise NotOffered if the table of vendors has a defect of this API on this cluster."""
+    cluster.entrance(deadline)
+    if cluster.offers("DescribeQuorum") or not any(api in vendor.broken for vendor in VENDORS):
+        return
+    vendor = description_of(cluster, deadline).vendor
+    if vendor and api in vendor.broken:
+        defect, _ = vendor.broken[api]
+        raise NotOffered(f"this cluster ({vendor.name}) does not offer a working {api}: {defect}", VENDOR_HINT)
 
 
 def description_of(cluster: Cluster, deadline: Deadline) -> ClusterDescription:

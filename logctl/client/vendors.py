@@ -1,7 +1,7 @@
 """The table of facts about other vendors' clusters that no request reveals, each with its source.
 
-Only `description.py` reads the table. A source such as `owner/name#1` is a GitHub thread. No fact was tried on the
-vendor's service.
+Only `description.py` reads the table. A source such as `owner/name#1` is a GitHub thread. Only Tansu's facts
+were tried on the vendor's program.
 """
 
 from __future__ import annotations
@@ -30,6 +30,8 @@ class Trait(Enum):
     PRINCIPAL_NAMES = "listing ACLs under the principals that they were created for"
     LOG_DIRS = "reading log directories and the sizes of partitions"
     BROKER_SETTINGS = "reading the settings of brokers"
+    SETTING_SOURCES = "reporting the defaults of a topic apart from its own settings"
+    """A cluster that refuses this lists only a topic's own settings, and calls them defaults."""
     QUORUM = "reading the metadata quorum"
     REASSIGNMENT = "reassignments"
     THROTTLES = "replication throttles"
@@ -46,7 +48,8 @@ class Vendor(NamedTuple):
     """A kind of cluster, recognised by a regular expression for its cluster id or for a broker's host name.
 
     `facts` has the support and the source for each trait, or for the name of a topic setting. `editable`: a regular
-    expression for the topic settings that the cluster accepts at all.
+    expression for the topic settings that the cluster accepts at all. `broken` has the defect and the source for each
+    API that the cluster lists, but that must not be used.
     """
 
     name: str
@@ -54,10 +57,12 @@ class Vendor(NamedTuple):
     cluster_id: str = ""
     host: str = ""
     editable: str = ".*"
+    broken: Mapping[str, tuple[str, str]] = {}
 
 
 _REDPANDA: Final = "redpanda-data/redpanda of December 2024, src/v/kafka/server"
 _MSK: Final = "awsdocs/amazon-msk-developer-guide of 2023"
+_TANSU: Final = "the crate tansu-storage 0.6.0"
 _NO_SOURCE: Final = (Support.UNKNOWN, "no source confirms that the service lets its users call this API")
 
 VENDORS: Final = (
@@ -95,6 +100,26 @@ VENDORS: Final = (
         },
         host=r".*\.kafka-serverless\..*",
         editable=r"cleanup\.policy|compression\.type|max\.message\.bytes|message\.timestamp\..*|retention\..*",
+    ),
+    Vendor(
+        "Tansu",
+        {
+            Trait.SETTING_SOURCES: (Support.REFUSED, f"{_TANSU}, describe_config in dynostore.rs and lite.rs"),
+            Trait.BROKER_SETTINGS: (Support.REFUSED, f"{_TANSU}, describe_config in dynostore.rs and lite.rs"),
+            Trait.ACLS: (Support.IGNORED, f"{_TANSU}, service/create_acls.rs"),
+        },
+        cluster_id=r"tansu.*",
+        broken={
+            "DeleteRecords": ("the request crashes its storage", f"{_TANSU}, dynostore.rs and lite.rs"),
+            "DeleteTopics": (
+                "with SQLite, deleting one topic deletes all topics",
+                f"{_TANSU}, sql/topic_delete_by.sql",
+            ),
+            "DescribeUserScramCredentials": (
+                "its response is malformed",
+                f"{_TANSU}, service/describe_user_scram_credentials.rs",
+            ),
+        },
     ),
     Vendor(
         "kfake",

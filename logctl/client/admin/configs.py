@@ -7,14 +7,15 @@ of any broker in one request.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from copy import copy
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
-from logctl.client.connection.client import Gathered
+from logctl.client.connection.client import ClosesAtRequest, Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.description import Trait
+from logctl.client.description import Trait, description_of
 from logctl.client.names import unknown_topics
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
@@ -191,22 +192,19 @@ def describe_each(
     if not chosen:
         return Gathered({}, {})
     need(cluster, "DescribeConfigs", deadline)
-    gathered = _ask_owners(cluster, chosen, lambda owned: _describe_request(owned, wanted, detailed=True), deadline)
+    results, missing = _describe(cluster, chosen, wanted, deadline, detailed=True)
     settings: dict[Entity, list[Config]] = {}
-    missing = dict(gathered.missing)
     by_resource = {entity.resource: entity for entity in chosen}
-    distinct_responses = {id(response): response for response in gathered.answers.values()}
-    for response in distinct_responses.values():
-        for result in response.results:
-            entity = by_resource[result.resource_type, result.resource_name]
-            error = _refusal(entity, result)
-            if error is None:
-                configs = (_config(entity, entry) for entry in result.configs)
-                settings[entity] = sorted(configs, key=lambda config: config.name)
-            elif entity.kind in ("broker", "all"):
-                missing[entity] = classified_refusal(cluster, Trait.BROKER_SETTINGS, error, deadline)
-            else:
-                missing[entity] = error
+    for result in results:
+        entity = by_resource[result.resource_type, result.resource_name]
+        error = _refusal(entity, result)
+        if error is None:
+            configs = (_config(entity, entry) for entry in result.configs)
+            settings[entity] = sorted(configs, key=lambda config: config.name)
+        elif entity.kind in ("broker", "all"):
+            missing[entity] = classified_refusal(cluster, Trait.BROKER_SETTINGS, error, deadline)
+        else:
+            missing[entity] = error
     return Gathered(settings, missing)
 
 
@@ -223,7 +221,7 @@ def topic_configs(
     entities = [Entity("topic", topic) for topic in topics]
     if not entities:
         return entries, failures
-    for result in cluster.ask(_describe_request(entities, names, detailed=False), deadline).results:
+    for result in _describe(cluster, entities, names, deadline)[0]:
         error = _refusal(Entity("topic", result.resource_name), result)
         if error is None:
             entries[result.resource_name] = result.configs
@@ -236,8 +234,7 @@ def group_values(cluster: Cluster, groups: Collection[str], name: str, deadline:
     """Return one setting's value for each group, with one request. Refused groups and empty values are left out."""
     if not groups:
         return {}
-    request = _describe_request((Entity("group", group) for group in groups), [name], detailed=False)
-    results = cluster.ask(request, deadline).results
+    results, _ = _describe(cluster, [Entity("group", group) for group in groups], [name], deadline)
     return {result.resource_name: entry.value for result in results for entry in result.configs if entry.value}
 
 
@@ -279,6 +276,50 @@ def topic_chunks(partitions_by_topic: Mapping[str, int]) -> Iterator[list[str]]:
 
 def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, detailed: bool) -> DescribeConfigsRequest:
     return settings_request((entity.resource for entity in entities), names, detailed=detailed)
+
+
+def _describe(
+    cluster: Cluster, entities: list[Entity], names: list[str] | None, deadline: Deadline, *, detailed: bool = False
+) -> tuple[list[DescribeConfigsResult], dict[Entity, LogctlError]]:
+    """Return the results of DescribeConfigs, and the errors of the entities whose broker gave no response.
+
+    A broker that closes the connection at a list of names is asked for all settings instead.
+    """
+    keys = names if cluster.selects_settings else None
+    try:
+        answers, missing = _ask_owners(
+            cluster, entities, lambda owned: _describe_request(owned, keys, detailed=detailed), deadline
+        )
+        if keys and (closed := [error for error in missing.values() if isinstance(error, ClosesAtRequest)]):
+            raise closed[0]
+    except ClosesAtRequest:
+        if not keys:
+            raise
+        cluster.selects_settings = False
+        return _describe(cluster, entities, names, deadline, detailed=detailed)
+    responses = {id(response): response for response in answers.values()}.values()
+    results = [result for response in responses for result in response.results]
+    if names and not keys:
+        results = [_with_entries(one, [entry for entry in one.configs if entry.name in names]) for one in results]
+    return _with_true_sources(cluster, results, deadline), missing
+
+
+def _with_true_sources(
+    cluster: Cluster, results: list[DescribeConfigsResult], deadline: Deadline
+) -> list[DescribeConfigsResult]:
+    """Mark the settings of topics as their own, on a cluster that lists no others and calls them defaults."""
+    if cluster.offers("DescribeQuorum") or not description_of(cluster, deadline).fact(Trait.SETTING_SOURCES).obstacle:
+        return results
+    results = [_with_entries(result, [copy(entry) for entry in result.configs]) for result in results]
+    for entry in (entry for result in results if result.resource_type == _TYPES["topic"] for entry in result.configs):
+        entry.config_source = _SET_ON["topic"]
+    return results
+
+
+def _with_entries(result: DescribeConfigsResult, entries: list[DescribeConfigsResourceResult]) -> DescribeConfigsResult:
+    changed = copy(result)
+    changed.configs = entries
+    return changed
 
 
 def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | None:

@@ -42,6 +42,8 @@ def under_way(
         )
         for topic in response.topics
         for entry in topic.partitions
+        # A cluster that cannot start a reassignment may list all of its partitions.
+        if entry.adding_replicas or entry.removing_replicas or cluster.offers("AlterPartitionReassignments")
     }
 
 

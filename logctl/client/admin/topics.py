@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.configs import TopicSettings, settings_from, topic_chunks
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.description import refuse_broken_api
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
 from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError, OperationFailed
@@ -160,6 +161,7 @@ def delete_topics(
     retry: bool = True,
 ) -> dict[str, LogctlError]:
     """Delete topics with one request; returns the refusals."""
+    refuse_broken_api(cluster, "DeleteTopics", deadline)
     request = _deletion_request(dict.fromkeys(names, ZERO_UUID), deadline)
     results = cluster.ask(request, deadline, item_codes("responses") if retry else top_level).responses
     return {
@@ -176,6 +178,7 @@ def delete_topic_by_id(cluster: Cluster, name: str, topic_id: bytes, deadline: D
 
     if topic_id == ZERO_UUID or newest(cluster, "DeleteTopics", deadline) < _DELETES_BY_ID:
         return delete_topics(cluster, [name], deadline).get(name)
+    refuse_broken_api(cluster, "DeleteTopics", deadline)
     [result] = cluster.ask(_deletion_request({name: topic_id}, deadline), deadline, item_codes("responses")).responses
     return refusal_in(result, f"cannot delete topic {name}", errors.UNKNOWN_TOPIC_ID, name=name)
 

@@ -2,8 +2,8 @@
 
     PYTHONPATH=tests python -m support.vendors.models [NAME ...]    # prints how to connect, and runs until Ctrl-C
 
-No model was compared with the vendor's service, and none has TLS or a login. Each docstring names the sources, and what
-the model assumes without a source. `owner/name#1` is a GitHub thread.
+Only Tansu's model was compared with the vendor's program, and none has TLS or a login. Each docstring names the
+sources, and what the model assumes without a source. `owner/name#1` is a GitHub thread.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ from support.vendors.proxy import RewritingProxy
 
 from logctl.wire import errors
 from logctl.wire.api import API
+from logctl.wire.messages.list_partition_reassignments import OngoingPartitionReassignment, OngoingTopicReassignment
 
 TOPIC, BROKER = 2, 4
+OF_TOPIC, DEFAULT, STRING = 1, 5, 2
+"""Two sources and a type of settings."""
 OFFSETS_TOPIC, OFFSETS_PARTITIONS = "__consumer_offsets", 16
 BASIC_APIS = """
     ApiVersions Produce:7 Fetch:11 ListOffsets:4 Metadata:8 OffsetCommit:8 OffsetFetch:7 FindCoordinator:3 JoinGroup
@@ -268,6 +271,61 @@ class WarpStream(VendorModel):
         for partition in _partitions(response):
             partition.replica_nodes = partition.isr_nodes = [partition.leader_id]
         return response
+
+
+class Tansu(VendorModel):
+    """From Tansu 0.6.0 with its SQLite storage, as run, and from the crate tansu-storage. The model is not in MODELS,
+    whose tests need descriptions of groups. `deletions` counts DeleteRecords, which stops that storage, and
+    DeleteTopics, which deletes all of its topics."""
+
+    cluster_id = "tansu_cluster"
+    apis = """
+        ApiVersions:4 Produce:11 Fetch:17 ListOffsets:9 Metadata:12 OffsetCommit:9 OffsetFetch:9 FindCoordinator:6
+        JoinGroup Heartbeat LeaveGroup SyncGroup DescribeGroups:5 ConsumerGroupDescribe:0 ListGroups DeleteGroups
+        CreateTopics DeleteTopics InitProducerId:5 DescribeConfigs IncrementalAlterConfigs DeleteRecords DescribeAcls
+        CreateAcls DescribeCluster:1 ListPartitionReassignments DescribeUserScramCredentials
+    """
+    broker_read_error = errors.UNKNOWN_TOPIC_OR_PARTITION
+    deletions = 0
+
+    def on_describe_configs(self, request, forward):
+        if any(resource.configuration_keys for resource in request.resources):
+            raise ConnectionResetError
+        response = super().on_describe_configs(request, forward)
+        for result in response.results:
+            result.configs = [config for config in result.configs if config.config_source == OF_TOPIC]
+            for config in result.configs:
+                config.config_source, config.config_type, config.synonyms = DEFAULT, STRING, []
+        return response
+
+    def on_describe_groups(self, request, forward):
+        response = forward()
+        if any(not group.error_code and group.group_state != "Dead" for group in response.groups):
+            raise ConnectionResetError
+        return response
+
+    def on_list_groups(self, request, forward):
+        response = forward()
+        for group in response.groups:
+            group.group_state = "unknown"
+        return response
+
+    def on_list_partition_reassignments(self, request, forward):
+        response = forward()
+        response.topics = [
+            OngoingTopicReassignment(topic.name, [OngoingPartitionReassignment(0, [1], [], [])])
+            for topic in request.topics or ()
+        ]
+        return response
+
+    def on_delete_records(self, request, forward):
+        self.deletions += 1
+        raise ConnectionResetError
+
+    on_delete_topics = on_delete_records
+
+    def on_describe_user_scram_credentials(self, request, forward):
+        raise ConnectionResetError  # Tansu sends a response that cannot be decoded
 
 
 MODELS = {
