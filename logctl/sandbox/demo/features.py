@@ -182,6 +182,7 @@ class DemoFeatures:
         require_sql_packages()
         self._commands.serve("sql run")
         self._commands.run("sql", _STATEMENTS)
+        self._commands.run("config set --topic balances min.compaction.lag.ms=0 -y")  # lets a trigger remove records
 
     def _mirror(self) -> None:
         warehouse = self._start_warehouse()

@@ -111,8 +111,8 @@ class DemoTopic(NamedTuple):
 
 _BOUNDED: Final = {"segment.bytes": "4MiB", "retention.bytes": "16MiB"}
 """A demo that is left running must not fill the disk."""
-_COMPACTED: Final = {"cleanup.policy": "compact", "segment.ms": "5m", "min.compaction.lag.ms": "20m"}
-"""The charts need the timestamps of the recent records."""
+_COMPACTED: Final = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "1", "max.compaction.lag.ms": "1h"}
+"""The charts need the timestamps of the recent records, so only a trigger compacts sooner than once an hour."""
 CLICKS: Final = DemoTopic("clicks", 6, 3, 24, 0, _click, {"retention.ms": "6h", **_BOUNDED})
 PAYMENTS: Final = DemoTopic("payments", 3, 3, 12, 0, _payment, {"retention.ms": "30d", **_BOUNDED})
 ARCHIVE: Final = DemoTopic("archive", 1, 2, 0, 1200, _invoice, {"retention.ms": "-1"})
