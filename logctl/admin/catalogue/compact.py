@@ -4,14 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal, NoReturn
 
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.compaction.listing import LISTED, ListedCompaction, by_topic, compaction_row, is_settled
+from logctl.admin.compaction.listing import (
+    ABSENT,
+    LISTED,
+    ListedCompaction,
+    by_topic,
+    compaction_row,
+    is_settled,
+    only_sizes,
+)
 from logctl.admin.listings.listing import View
 from logctl.common.errors import UsageError
 
@@ -46,7 +54,8 @@ def status(
 ) -> View:
     """Show the dirty ratio of compacted topics, what delays their compaction, and log cleaner failures.
 
-    Only logctl nodes report all of these. For other clusters, only sizes and settings are shown.
+    Only logctl nodes report all of these. For other clusters, only sizes and settings are shown. A follower that
+    is down or out of sync is always listed.
     """
     return _status(session, topics, partitions, replicas)
 
@@ -68,12 +77,13 @@ def _status(session: Session, topics: Sequence[str], partitions: bool, replicas:
 
     named = parse_places(topics)
     found = compaction_status(session.cluster, tuple(named), session.deadline)
-    shown = [one for one in found.replicas if replicas or one.is_leader or one.failure]
+    shown = [one for one in found.replicas if replicas or one.is_leader or one.failure or one.state in ABSENT]
     if any(named.values()):
         chosen = set(select_places(named, {*session.cluster.leaders, *(one.place for one in shown)}))
         shown = [one for one in shown if one.place in chosen]
     items = list(map(compaction_row, shown))
     view = LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+    view = view if found.is_exact else only_sizes(view)
     leaders = {place: leader.node_id for place, leader in session.cluster.leaders.items()}
     is_by_partition = partitions or replicas or any(named.values())
     return view if is_by_partition else view._replace(overview=partial(by_topic, leaders=leaders))
@@ -95,22 +105,26 @@ def trigger(
     partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER", aliases=("-p",))] = (),
     wait: Annotated[bool, Argument("Wait until compaction has finished.")] = False,
     close_segments: Annotated[
-        bool, Argument("Also compact the newest records of partitions that get no writes. logctl nodes always do.")
-    ] = False,
+        bool | None,
+        Argument(
+            "Also compact the newest records of partitions that get no writes. Default: if the user may write "
+            "transactions. logctl nodes always do.",
+            option="--close-segments/--no-close-segments",
+        ),
+    ] = None,
 ) -> Operation | Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
     A logctl node compacts on request. On other clusters, the command changes the topics' min.cleanable.dirty.ratio and
-    segment.ms, waits for the log cleaner, and restores both settings; the active segment is compacted only if new
-    records arrive meanwhile, or with --close-segments.
+    segment.ms, waits for the log cleaner, and restores both settings.
 
     Details:
-    --close-segments commits an empty transaction, whose marker takes one offset in each partition. --timeout is the
-    longest time without progress.
+    On those clusters, an empty transaction closes the active segments; its marker takes one offset in each partition.
+    --timeout is the longest time without progress.
 
-    A command that waits checks each partition, and names those in which superseded records remain, or in which
-    min.compaction.lag.ms or an open transaction holds records back. The exit code is then 4, or 1 if nothing was
-    removed.
+    Replicas that are down or out of sync are named, with exit code 4. A command that waits also names the replicas in
+    which superseded records remain, or in which min.compaction.lag.ms or an open transaction holds records back. The
+    exit code is then 4, or 1 if nothing was removed.
     """
     from logctl.admin.compaction.compaction import CompactNow
     from logctl.admin.partitions.partitions import common_partitions, parse_partition_numbers
@@ -123,6 +137,37 @@ def trigger(
     return for_topics(
         tuple(names), matching, lambda found: CompactNow(found, chosen or (), wait, close_segments), only=COMPACTED
     )
+
+
+@change(
+    actions="compaction.tombstones compaction.prove",
+    risk=Risk.DESTRUCTIVE,
+    example={"topic": "profiles", "key": "env:CUSTOMER"},
+    replaced_by="playbook run erase-key",
+)
+def erase_key(
+    topic: Annotated[str, Argument("The compacted topic.", "TOPIC")],
+    *,
+    key: Annotated[
+        str, Argument("Source of the key: env:NAME or file:PATH; never the key itself.", "PLACE", takes_secret=True)
+    ],
+    key_format: Annotated[
+        Literal["text", "hex", "short", "int", "long", "schema"], Argument("How the key is given.")
+    ] = "text",
+    if_exists: Annotated[bool, Argument("Accept a key of which the topic has no record.")] = False,
+) -> Unresolved:
+    """Erase the values of a key from every replica of a compacted topic. This is the step of the playbook erase-key."""
+    from logctl.admin.compaction.erase_key import EraseKey
+    from logctl.security.secret_sources import is_reference, resolve_nonempty
+    from logctl.security.secrets import Secret
+
+    def refuse(*_: object) -> NoReturn:
+        raise UsageError("the key must come from env:NAME or file:PATH, so that no history or journal keeps it")
+
+    given: object = key
+    if not isinstance(given, Secret):
+        given = resolve_nonempty(key, "the key", refuse) if is_reference(key) else refuse()
+    return EraseKey(topic, given, key_format, if_exists)
 
 
 @change(actions="config.change", example={"topics": ["prices"]}, restricted_by=(("topics", "matching"),))

@@ -13,12 +13,12 @@ the journal, the two temporary values together show a trigger, but the operator'
 
 Brokers report only the sizes of logs. Progress is a log that shrinks; a log that is written to shrinks again and again,
 so only its first time counts. Sizes cannot prove that a partition is compacted, so the records that existed at the
-start are searched for repeated keys afterwards.
+start are searched for repeated keys afterwards, in every replica.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
@@ -27,8 +27,16 @@ from logctl.admin.changes.effect import on_each
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.compaction.replicas import (
+    DOWN,
+    AssignedReplica,
+    assigned_replicas,
+    partitions_text,
+    replica_sizes,
+    uncompacted_replicas,
+)
 from logctl.admin.compaction.segment_roll import MarkerWriter
-from logctl.admin.compaction.superseded import KeySearch, find_uncompacted
+from logctl.admin.compaction.superseded import find_uncompacted, find_uncompacted_followers
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.cluster_plans import LEASE_ADVICE, cluster_plans
@@ -36,13 +44,11 @@ from logctl.admin.journal.history import DONE, JournalledPlan
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.journal.journals import journal_to_read, journal_to_write
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
-from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
 from logctl.client.description import ClusterFact, Support, Trait, description_of
 from logctl.client.names import matching_hint
-from logctl.client.positions import TopicPartition, by_topic, ranges
+from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.patterns import may_be_pattern
@@ -58,6 +64,7 @@ _MARKER_DELAY_S: Final = 2.0
 """The coordinator confirms a commit before it writes the markers."""
 _RESTORE_TIMEOUT_S: Final = 30.0
 _LAG: Final = "min.compaction.lag.ms"
+SLOW: Final = "still waiting for its log cleaner"
 LAG_ADVICE: Final = f"repeat the command later, or lower {_LAG} of the topic"
 
 TopicSettings = Mapping[str, str | None]
@@ -185,23 +192,23 @@ def _trigger(
     cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline, list(before))
     backoff_s = _backoff_s(cluster, deadline)
-    sizes = LogSizes(leader_sizes(cluster, partitions, deadline))
+    replicas = assigned_replicas(cluster, partitions, deadline)
+    sizes = LogSizes.measured(cluster, [replica for replica, state in replicas.items() if state != DOWN], deadline)
     held = ranges(cluster, partitions, True, deadline)
-    markers = MarkerWriter(cluster, deadline) if closes_segments else None
     try:
         changed = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), False)
         if not all(changed.values()):
-            yield Progressed("partition", 0, len(partitions), 0, sum(sizes.first.values()))
-            rolled = Deadline(_ROLL_S + 2 * backoff_s + 1)
-            if markers is not None:
-                _close_segments(
-                    markers, [place for place in partitions if not changed[Entity("topic", place[0])]], deadline
-                )
-            yield from _wait_for_cleaner(cluster, partitions, sizes, backoff_s, rolled, deadline)
+            yield Progressed("replica", 0, len(replicas), 0, sum(sizes.first.values()))
+            if closes_segments:
+                accepted = [place for place in partitions if not changed[Entity("topic", place[0])]]
+                closes_segments = yield from _close_segments(cluster, accepted, deadline)
+            rolled = Deadline((0 if closes_segments else _ROLL_S) + 2 * backoff_s + 1)
+            yield from _wait_for_cleaner(cluster, len(replicas), sizes, backoff_s, rolled, deadline)
     finally:
         restored = _restore(session.until(Deadline(_RESTORE_TIMEOUT_S)), before)
     search = find_uncompacted(cluster, held, deadline)
     deadline.renew()
+    lagging, unread = _check_followers(cluster, held, search.left, deadline)
     outcomes = ExplainedOutcomes()
     for (_, topic), refused in changed.items():
         error = refused or restored.get(topic)
@@ -219,25 +226,57 @@ def _trigger(
         outcomes[compaction_of(topic)] = error
         outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, "logctl found no repeated key")
         if error is None:
-            yield from _unchecked(topic, search)
+            yield from replicas_left({replica: why for replica, why in lagging.items() if replica.topic == topic})
+            yield from _unchecked(topic, {*search.unchecked, *unread})
     deadline.renew()
     return outcomes
 
 
-def _close_segments(markers: MarkerWriter, partitions: Sequence[TopicPartition], deadline: Deadline) -> None:
-    """Wait until every active segment is older than the temporary segment.ms, and then write the markers."""
+def _close_segments(
+    cluster: Cluster, partitions: Sequence[TopicPartition], deadline: Deadline
+) -> Generator[Event, None, bool]:
+    """Wait until every active segment is older than the temporary segment.ms, and then write the markers. Return
+    False, after a warning, if the markers cannot be written."""
     wait = Deadline(_ROLL_S + _POLL_S, whole=deadline)
-    while not wait.expired:
-        wait.pause(_POLL_S)
+    try:
+        markers = MarkerWriter(cluster, deadline)
+        while not wait.expired:
+            wait.pause(_POLL_S)
+        deadline.renew()
+        if not deadline.cancelled:
+            markers.write(partitions, deadline)
+            deadline.pause(_MARKER_DELAY_S)
+    except LogctlError as error:
+        for topic in by_topic(partitions):
+            message = f"the active segments of topic {topic} were not closed: {error.message}"
+            yield Remains(warning("segments-open", message, error.hint, topic=topic))
+        return False
+    return True
+
+
+def _check_followers(
+    cluster: Cluster, held: Mapping[TopicPartition, Range], left: Collection[TopicPartition], deadline: Deadline
+) -> tuple[dict[AssignedReplica, str], set[TopicPartition]]:
+    """Return why replicas are not compacted, and the partitions with a follower that was not read in full. `left`:
+    the partitions that are reported as a whole."""
+    if deadline.cancelled:
+        return {}, set()
+    cluster.refresh(deadline, list(by_topic(held)))
+    states = assigned_replicas(cluster, list(held), deadline)
+    followers = {
+        replica: held[replica.place]
+        for replica, state in states.items()
+        if not state and replica.place not in left and replica.broker != cluster.leaders[replica.place].node_id
+    }
+    found = find_uncompacted_followers(cluster, followers, deadline)
     deadline.renew()
-    if not deadline.cancelled:
-        markers.write(partitions, deadline)
-        deadline.pause(_MARKER_DELAY_S)
+    slow = {replica: SLOW for replica, repeats in found.items() if repeats}
+    return states | slow, {replica.place for replica in found.keys() - slow}
 
 
-def partitions_text(numbers: Sequence[int]) -> str:
-    """Return 'partition 1' or 'partitions 1, 2'."""
-    return with_noun("partition", numbers, 10)
+def replicas_left(reasons: Mapping[AssignedReplica, str]) -> Iterator[Remains]:
+    """Yield the events for the replicas that a trigger has not compacted."""
+    return (Remains(entry, fails=True) for entry in uncompacted_replicas(reasons))
 
 
 def partitions_left(topic: str, numbers: Sequence[int], reason: str, advice: str) -> Remains:
@@ -260,8 +299,8 @@ def _why_left(session: Session, topic: str, numbers: Sequence[int], closes_segme
     return "the log cleaner is busy or has failed, or the records have timestamps in the future", advice
 
 
-def _unchecked(topic: str, search: KeySearch) -> Iterator[Remains]:
-    if numbers := by_topic(sorted(search.unchecked)).get(topic):
+def _unchecked(topic: str, partitions: Iterable[TopicPartition]) -> Iterator[Remains]:
+    if numbers := by_topic(sorted(partitions)).get(topic):
         message = (
             f"old records may remain in {partitions_text(numbers)} of topic {topic}: "
             "the records cannot be read, or are too many to compare all keys"
@@ -279,15 +318,35 @@ def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
 
 
 class LogSizes:
-    """The sizes of partitions at their leaders during a compaction, in bytes."""
+    """The sizes of replicas during a compaction, in bytes. A topic's size is that of its `leaders`."""
 
-    def __init__(self, first: Mapping[TopicPartition, int]) -> None:
+    def __init__(self, first: Mapping[AssignedReplica, int], leaders: Collection[AssignedReplica]) -> None:
         self.first = first
         self.last = dict(first)
-        self.grown: set[TopicPartition] = set()
-        self.shrunk: set[TopicPartition] = set()
+        self.leaders = [replica for replica in leaders if replica in first]
+        self.grown: set[AssignedReplica] = set()
+        self.shrunk: set[AssignedReplica] = set()
 
-    def update(self, sizes: Mapping[TopicPartition, int]) -> bool:
+    @classmethod
+    def measured(cls, cluster: Cluster, replicas: Collection[AssignedReplica], deadline: Deadline) -> LogSizes:
+        """Return the present sizes of the replicas."""
+        leaders = [replica for replica in replicas if cluster.leaders[replica.place].node_id == replica.broker]
+        return cls(replica_sizes(cluster, replicas, deadline), leaders)
+
+    def measure(self, cluster: Cluster, deadline: Deadline) -> bool:
+        """Read new sizes; returns whether they show progress of the cleaner."""
+        return self.update(replica_sizes(cluster, self.first, Deadline(deadline.timeout_s, whole=deadline)))
+
+    def has_slow_follower(self) -> bool:
+        """Return whether a replica has not shrunk, and is larger than a replica of its partition that has."""
+        compacted = {replica.place: self.last[replica] for replica in self.shrunk}
+        return any(
+            size > compacted.get(replica.place, size)
+            for replica, size in self.last.items()
+            if replica not in self.shrunk
+        )
+
+    def update(self, sizes: Mapping[AssignedReplica, int]) -> bool:
         """Take new sizes; returns whether they show progress of the cleaner."""
         smaller = {partition for partition, size in sizes.items() if size < self.last.get(partition, size)}
         progress = smaller - (self.shrunk & self.grown)
@@ -298,14 +357,14 @@ class LogSizes:
 
     def has_not_shrunk(self, topic: str) -> bool:
         """Return whether the topic's size is reported, and none of its partitions has shrunk."""
-        return self.total_before(topic) is not None and not any(name == topic for name, _ in self.shrunk)
+        return self.total_before(topic) is not None and not any(one.topic == topic for one in self.shrunk)
 
     def sentence(self, topic: str, why_not_smaller: str) -> str:
         """Return the result of a trigger for the operator."""
         effect = self._effect(topic)
         if self.has_not_shrunk(topic):
             effect = f"the topic did not shrink ({effect}): {why_not_smaller}"
-        elif effect and any(name == topic for name, _ in self.grown):
+        elif effect and any(replica.topic == topic for replica in self.grown):
             effect += ", including the records that were written meanwhile"
         return triggered(topic, effect or "the brokers do not report the topic's size")
 
@@ -314,15 +373,15 @@ class LogSizes:
         return OperationFailed(f"topic {topic} did not shrink ({self._effect(topic)}): {reason}", hint)
 
     def total_before(self, topic: str) -> int | None:
-        return _total(self.first, self.first, topic)
+        return _total(self.first, self.leaders, topic)
 
     def _effect(self, topic: str) -> str:
-        first, last = self.total_before(topic), _total(self.last, self.first, topic)
+        first, last = self.total_before(topic), _total(self.last, self.leaders, topic)
         return "" if first is None else f"{size_text(first)} before, {size_text(last)} now"
 
 
-def _total(sizes: Mapping[TopicPartition, int], partitions: Iterable[TopicPartition], topic: str) -> int | None:
-    measured = [sizes[partition] for partition in partitions if partition[0] == topic]
+def _total(sizes: Mapping[AssignedReplica, int], replicas: Iterable[AssignedReplica], topic: str) -> int | None:
+    measured = [sizes[replica] for replica in replicas if replica.topic == topic]
     return sum(measured) if measured else None
 
 
@@ -332,24 +391,27 @@ def triggered(topic: str, effect: str) -> str:
 
 def _wait_for_cleaner(
     cluster: Cluster,
-    partitions: Sequence[TopicPartition],
+    replica_count: int,
     sizes: LogSizes,
     backoff_s: float,
     rolled: Deadline,
     deadline: Deadline,
 ) -> Iterator[Event]:
     """Wait until two rounds of the cleaner, or the timeout, have passed without progress. While records arrive, also
-    wait until `rolled`, by when they have closed the active segments and the cleaner has seen that."""
+    wait until `rolled`, by when they have closed the active segments and the cleaner has seen that. A slow
+    follower gets the whole timeout."""
     quiet = Deadline(2 * backoff_s + 1)
     total_bytes = sum(sizes.first.values())
     deadline.renew()
-    while not deadline.expired and not (quiet.expired and (rolled.expired or not sizes.grown)):
+    while not deadline.expired:
+        if quiet.expired and (rolled.expired or not sizes.grown) and not sizes.has_slow_follower():
+            break
         deadline.pause(_POLL_S)
-        if sizes.update(leader_sizes(cluster, partitions, Deadline(deadline.timeout_s, whole=deadline))):
+        if sizes.measure(cluster, deadline):
             quiet.renew()
             deadline.renew()
             removed_bytes = max(0, total_bytes - sum(sizes.last.values()))
-            yield Progressed("partition", len(sizes.shrunk), len(partitions), removed_bytes, total_bytes)
+            yield Progressed("replica", len(sizes.shrunk), replica_count, removed_bytes, total_bytes)
 
 
 # -- restoring ---------------------------------------------------------------------------------------------------------

@@ -11,7 +11,7 @@ changes settings for a while (`cleaner_settings.py`).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
@@ -22,6 +22,7 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.compaction.cleaner_settings import (
     LAG_ADVICE,
+    SLOW,
     TEMPORARY,
     TEMPORARY_TEXT,
     HurryArguments,
@@ -32,11 +33,15 @@ from logctl.admin.compaction.cleaner_settings import (
     operator_settings,
     partitions_left,
     refuse_running,
+    replicas_left,
     restore,
     trigger_by_settings,
     trigger_support,
     triggered,
 )
+from logctl.admin.compaction.erasure import prove_erasure, write_tombstones
+from logctl.admin.compaction.replicas import DOWN, AssignedReplica, assigned_replicas, replica_sizes
+from logctl.admin.compaction.segment_roll import marker_obstacle
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.lease_wait import wait_for_leases
 from logctl.admin.listings.units import size_text
@@ -44,14 +49,13 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import Config, Entity, describe_each
-from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.storage import compact_partitions, describe_compaction
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.names import TEAM_TOPICS, unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, refuse_regexes, report_patterns
 from logctl.wire import errors
 
@@ -110,7 +114,7 @@ def compaction_status(
 ) -> CompactionStatus:
     """Return the compaction state of the replicas of these topics, or of all compacted topics if none is named. Raises
     OperationFailed for a topic that does not exist, or is not compacted. A shell pattern selects among the compacted
-    topics. `only_reported`: on logctl nodes, leave out the partitions without a leader."""
+    topics. `only_reported`: on logctl nodes, leave out the replicas that no broker has reported."""
     if topics and not (topics := _selected(cluster, topics, deadline)):
         return CompactionStatus([], {}, is_exact=True)
     names = _existing(cluster, topics, deadline)
@@ -119,20 +123,35 @@ def compaction_status(
         for name in denied_topics(cluster, topics, deadline) if topics else ():
             status.failures[name] = refusal(f"cannot describe topic {name}", errors.TOPIC_AUTHORIZATION_FAILED)
         omitted = set(TEAM_TOPICS).difference(names)
-        reported = sorted([*status.replicas, *_leaderless(cluster, () if only_reported else names, deadline)])
+        reported = status.replicas
+        if not only_reported:
+            reported = sorted([*_with_absent(cluster, reported, deadline), *_leaderless(cluster, names, deadline)])
         return status._replace(replicas=[replica for replica in reported if replica.place[0] not in omitted])
     compacted, failures = _compacted(cluster, names, deadline)
     _refuse_others(topics, compacted, failures)
     places = [place for place in cluster.leaders if place[0] in compacted]
-    sizes = leader_sizes(cluster, places, deadline)
-    replicas = []
-    for place in sorted(places):
-        ratio = compacted[place[0]].get(_RATIO)
-        leader = cluster.leaders[place].node_id
-        state = "unknown" if leader >= 0 else "no leader"
-        limit = None if ratio is None or ratio.value is None else float(ratio.value)
-        replicas.append(CompactedReplica(place, leader, True, state, sizes.get(place), min_dirty_ratio=limit))
+    states = assigned_replicas(cluster, places, deadline)
+    sizes, replicas = replica_sizes(cluster, states, deadline), []
+    for place in places:
+        if cluster.leaders[place].node_id < 0:
+            states[AssignedReplica(*place, -1)] = "no leader"
+    for replica, state in sorted(states.items()):
+        ratio, leader = compacted[replica.topic].get(_RATIO), cluster.leaders[replica.place].node_id
+        if leader >= 0 or replica.broker < 0:
+            limit = None if ratio is None or ratio.value is None else float(ratio.value)
+            known = replica.place, replica.broker, replica.broker == leader, state or "unknown", sizes.get(replica)
+            replicas.append(CompactedReplica(*known, min_dirty_ratio=limit))
     return CompactionStatus(replicas, failures, is_exact=False)
+
+
+def _with_absent(cluster: Cluster, reported: Sequence[CompactedReplica], deadline: Deadline) -> list[CompactedReplica]:
+    """Return the reported replicas, and the other replicas of their partitions that are down or out of sync."""
+    replicas = {AssignedReplica(*replica.place, replica.broker): replica for replica in reported}
+    for key, state in assigned_replicas(cluster, {replica.place for replica in reported}, deadline).items():
+        replica = replicas.get(key, CompactedReplica(key.place, key.broker, False, state, None))
+        if state and not replica.failure:
+            replicas[key] = replica._replace(state=state)
+    return list(replicas.values())
 
 
 def _leaderless(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> list[CompactedReplica]:
@@ -245,12 +264,12 @@ def _state(entry: CompactionPartition) -> str:
 
 class CompactNow(NamedTuple):
     """Have these topics cleaned now, or some of their partitions. `waits`: until it is done; others always wait.
-    `closes_segments`: see `segment_roll.py`; logctl nodes always close them."""
+    `closes_segments`: see `segment_roll.py`; None closes them if the user may. logctl nodes always close them."""
 
     topics: tuple[str, ...]
     partitions: tuple[int, ...] = ()
     waits: bool = False
-    closes_segments: bool = False
+    closes_segments: bool | None = None
 
     def check(self) -> None:
         """Raise UsageError for a negative partition number."""
@@ -292,7 +311,19 @@ class CompactNow(NamedTuple):
             message = f"compaction cannot be triggered here: {obstacle}, which a trigger needs"
             raise NotOffered(message, "wait for the cluster, which compacts topics on its own schedule")
         refuse_running(left_open, names)
-        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)
+        closes, why_open = (False, "") if has_request else self._closing(session, names)
+        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, closes, why_open)
+
+    def _closing(self, session: Session, topics: Sequence[str]) -> tuple[bool, str]:
+        """Return whether markers will close the segments, and what prevents that default."""
+        is_internal = any(topic.startswith("__") for topic in topics)  # only the brokers should write there
+        if self.closes_segments is False or (is_internal and not self.closes_segments):
+            return False, ""
+        obstacle = marker_obstacle(session.cluster, topics, session.deadline)
+        if obstacle and self.closes_segments:
+            kind = AccessDenied if "permission" in obstacle else NotOffered
+            raise kind(f"the active segments cannot be closed: {obstacle}")
+        return not obstacle, obstacle
 
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -314,7 +345,7 @@ def _own(config: Config | None) -> str | None:
 
 class TriggerCompaction(NamedTuple):
     """Compact the given partitions now. `settings`: what the topics have of their own, by topic and name. `left_open`:
-    their killed triggers."""
+    their killed triggers. `why_open`: why the active segments cannot be closed."""
 
     places: tuple[TopicPartition, ...]
     settings: Mapping[str, Mapping[str, str | None]]
@@ -322,6 +353,7 @@ class TriggerCompaction(NamedTuple):
     has_request: bool
     left_open: Mapping[str, OpenTrigger]
     closes_segments: bool = False
+    why_open: str = ""
 
     def check(self) -> None: ...
 
@@ -352,6 +384,8 @@ class TriggerCompaction(NamedTuple):
             for name in topics
             if before[name] == TEMPORARY
         ]
+        if self.why_open:
+            warnings.append(f"the active segments stay uncompacted unless new records close them: {self.why_open}")
         warnings.append("if this command is killed, run `logctl compact restore` to restore the topic settings")
         return Plan(f"compact {what}", changes=changes, steps=(step,), warnings=tuple(warnings), wants=self.wants())
 
@@ -364,35 +398,39 @@ def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcome
 
 
 def _trigger(cluster: Cluster, places: Sequence[TopicPartition], waits: bool, deadline: Deadline) -> RunningAction:
-
     topics = list(by_topic(places))
     cluster.refresh(deadline, topics)
-    sizes = LogSizes(leader_sizes(cluster, places, deadline))
+    left = assigned_replicas(cluster, places, deadline)
+    sizes = LogSizes.measured(cluster, [replica for replica, state in left.items() if state != DOWN], deadline)
+    deadline.renew()
     gathered = compact_partitions(cluster, places, deadline)
+    deadline.renew()
     outcomes = ExplainedOutcomes(map(compaction_of, topics))
-    ends: dict[tuple[TopicPartition, int], int] = {}
-    for (node, partition), entry in gathered.answers.items():
-        if entry.error_code == errors.NONE:
-            ends[partition, node] = entry.end_offset
-        elif error := refusal_in(entry, f"cannot compact {place_text(partition)}", errors.UNKNOWN_TOPIC_OR_PARTITION):
-            outcomes[compaction_of(partition[0])] = error
-    for (topic, _), leader in ((place, cluster.leaders.get(place)) for place in places):
-        if leader is not None and leader.node_id in gathered.missing:
-            outcomes[compaction_of(topic)] = gathered.missing[leader.node_id]
-    if not waits:
+    ends: dict[AssignedReplica, int] = {}
+    for replica in [replica for replica, state in left.items() if not state]:
+        error, entry = gathered.missing.get(replica.broker), gathered.answers.get((replica.broker, replica.place))
+        if entry is not None and not (error := refusal_in(entry, f"cannot compact {place_text(replica.place)}")):
+            ends[replica] = entry.end_offset
+        if error and replica.broker == cluster.leaders[replica.place].node_id:
+            outcomes[compaction_of(replica.topic)] = error
+        elif replica not in ends:
+            left[replica] = f"not triggered ({error.message if error else 'no answer'})"
+    if waits:
+        left |= yield from _until_clean(cluster, ends, outcomes, deadline)
+        deadline.renew()
+        sizes.measure(cluster, deadline)
+        held = [
+            replica
+            for replica in _reported(cluster, topics, deadline).replicas
+            if replica.held_by in _RELEASED_BY
+            if (replica.first_dirty_offset or 0) < ends.get(AssignedReplica(*replica.place, replica.broker), 0)
+        ]
+        deadline.renew()
+        for topic in topics:
+            yield from _explain(topic, [replica for replica in held if replica.place[0] == topic], sizes, outcomes)
+    else:
         outcomes.sentences = {compaction_of(topic): _still_running(topic, sizes) for topic in topics}
-        return outcomes
-    yield from _until_clean(cluster, ends, outcomes, deadline)
-    afterwards = Deadline(deadline.timeout_s, whole=deadline)
-    sizes.update(leader_sizes(cluster, places, afterwards))
-    held = [
-        replica
-        for replica in _reported(cluster, topics, afterwards).replicas
-        if replica.is_leader and replica.held_by in _RELEASED_BY
-        if (replica.first_dirty_offset or 0) < ends.get((replica.place, replica.broker), 0)
-    ]
-    for topic in topics:
-        yield from _explain(topic, [replica for replica in held if replica.place[0] == topic], sizes, outcomes)
+    yield from replicas_left({key: why for key, why in left.items() if not outcomes[compaction_of(key.topic)]})
     return outcomes
 
 
@@ -410,52 +448,59 @@ def _explain(
     resource = compaction_of(topic)
     if held and outcomes[resource] is None:
         cause = held[0].held_by or ""
-        size = size_text(sum(replica.held_bytes or 0 for replica in held))
+        held_bytes = {replica.place[1]: replica.held_bytes or 0 for replica in held}
+        size = size_text(sum(held_bytes.values()))
         article = "the " if cause == "last stable offset" else ""
         reason = f"{size} of records cannot be compacted yet because of {article}{cause}"
         if sizes.has_not_shrunk(topic):
             outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
         else:
-            yield partitions_left(topic, [replica.place[1] for replica in held], reason, _RELEASED_BY[cause])
-    has_grown = any(name == topic for name, _ in sizes.grown)
+            yield partitions_left(topic, list(held_bytes), reason, _RELEASED_BY[cause])
+    has_grown = any(replica.topic == topic for replica in sizes.grown)
     reason = "records were written during compaction" if has_grown else "each record is already the newest of its key"
     outcomes.sentences[resource] = sizes.sentence(topic, reason)
 
 
 def _until_clean(
     cluster: Cluster,
-    ends: dict[tuple[TopicPartition, int], int],
+    ends: Mapping[AssignedReplica, int],
     outcomes: dict[Resource, LogctlError | None],
     deadline: Deadline,
-) -> Iterator[Event]:
-    """Wait until each replica is clean up to its offset, or cannot be cleaned. Time counts from the last progress."""
+) -> Generator[Event, None, dict[AssignedReplica, str]]:
+    """Wait until each replica is clean up to its offset, or cannot be cleaned. Time counts from the last progress.
+    Return why replicas are not compacted; a topic fails if none of its replicas is."""
+    failed: dict[AssignedReplica, str] = {}
     total, left = len(ends), dict(ends)
     yield Progressed("replica", 0, total)
     while left and not deadline.expired:
         deadline.pause(_PAUSE_S)
         before = len(left)
-        for replica in _reported(cluster, sorted({topic for (topic, _), _ in left}), deadline).replicas:
-            end = left.get((replica.place, replica.broker))
-            if end is not None and (
-                replica.failure or (replica.first_dirty_offset or 0) >= end or replica.state in _AT_REST
+        for replica in _reported(cluster, sorted({key.topic for key in left}), deadline).replicas:
+            key = AssignedReplica(*replica.place, replica.broker)
+            if key in left and (
+                replica.failure or (replica.first_dirty_offset or 0) >= left[key] or replica.state in _AT_REST
             ):
-                del left[replica.place, replica.broker]
+                del left[key]
                 if replica.failure:
-                    where = f"partition {place_text(replica.place)} on broker {replica.broker}"
-                    sentence = f"{where} cannot be compacted: {replica.failure}"
-                    outcomes[compaction_of(replica.place[0])] = OperationFailed(sentence)
+                    failed[key] = replica.failure
         if len(left) < before:
             deadline.renew()
             yield Progressed("replica", total - len(left), total)
-    for (topic, number), broker in left:
-        sentence = f"partition {place_text((topic, number))} on broker {broker} was not compacted {deadline.limit}"
-        hint = f"compaction continues on the broker; run `logctl compact status {topic}` to check it"
-        outcomes[compaction_of(topic)] = OperationFailed(sentence, hint)
+    partly_done = {key.topic for key in ends.keys() - left.keys() - failed.keys()}
+    for key in (key for key in (*left, *failed) if key.topic not in partly_done):
+        where = f"partition {place_text(key.place)} on broker {key.broker}"
+        hint = f"compaction continues on the broker; run `logctl compact status {key.topic}` to check it"
+        outcomes[compaction_of(key.topic)] = (
+            OperationFailed(f"{where} cannot be compacted: {failed[key]}")
+            if key in failed
+            else OperationFailed(f"{where} was not compacted {deadline.limit}", hint)
+        )
+    return dict.fromkeys(left, SLOW) | {key: f"not cleanable ({failure})" for key, failure in failed.items()}
 
 
 COMPACTION_KIND: Final = ResourceKind(
     "compaction",
-    actions=(trigger, trigger_by_settings, restore),
+    actions=(trigger, trigger_by_settings, restore, write_tombstones, prove_erasure),
     observe=observe_compaction,
     has_wide_consequences=True,
     temporary_settings=TEMPORARY,

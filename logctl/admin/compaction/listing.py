@@ -20,7 +20,8 @@ class ListedCompaction(TypedDict):
     state: Annotated[
         str,
         "compaction state: cleaning, triggered (compaction was requested), due (above min.cleanable.dirty.ratio), "
-        "dirty (not due yet), held (cannot be compacted yet), clean, failed, no leader or unknown",
+        "dirty (not due yet), held (cannot be compacted yet), clean, failed, no leader, down, out of sync or "
+        "unknown",
     ]
     size_bytes: Annotated[int | None, "size of the replica's log segments; null: not reported"]
     dirty_bytes: Annotated[int | None, "bytes of the replica that can be compacted now; null: not reported"]
@@ -69,7 +70,8 @@ LISTED = Listing(
 )
 
 
-_STATES: Final = ("failed", "no leader", "cleaning", "triggered", "due", "unknown", "dirty", "held", "clean")
+ABSENT: Final = ("down", "out of sync")
+_STATES: Final = ("failed", "no leader", *ABSENT, "cleaning", "triggered", "due", "unknown", "dirty", "held", "clean")
 """From the most important to the least."""
 
 _TOPIC_COLUMNS: Final = (
@@ -106,9 +108,17 @@ def by_topic(view: View, leaders: Mapping[tuple[str, int], int]) -> View:
     names = sorted(replicas, key=lambda name: (name.startswith("_"), name))
     topics = [_topic_row(name, replicas[name], leaders) for name in names]
     failure = plain("FAILURE", "failure", prose=True, wide=not any(topic["failure"] for topic in topics))
-    is_unreported = any(row["state"] == "unknown" for row in view.items)
-    notes = ["this cluster reports only the sizes and settings of compacted topics"] if is_unreported else []
-    return view._replace(items=topics, columns=(*_TOPIC_COLUMNS, failure), footnotes=notes)
+    overview = view._replace(items=topics, columns=(*_TOPIC_COLUMNS, failure))
+    return only_sizes(overview) if view.footnotes else overview
+
+
+def only_sizes(view: View) -> View:
+    """Return the view for a cluster without compaction figures: a plain table omits the columns that are empty."""
+    shown = {"TOPIC", "PARTITION", "PARTITIONS", "BROKER", "SIZE", "DUE-FROM"}
+    shown |= {"STATE" for row in view.items if row["state"] != "unknown"}
+    columns = [column._replace(wide=column.title not in shown) for column in view.columns]
+    note = "this cluster reports only the sizes and settings of compacted topics"
+    return view._replace(columns=columns, footnotes=[note])
 
 
 def _topic_row(
@@ -139,7 +149,7 @@ def _topic_row(
 
 def is_settled(view: View) -> bool:
     """Return whether nothing is being cleaned or about to be."""
-    return all(item["state"] in ("clean", "held", "dirty", "failed", "no leader") for item in view.items)
+    return all(item["state"] in ("clean", "held", "dirty", "failed", "no leader", *ABSENT) for item in view.items)
 
 
 def compaction_row(replica: CompactedReplica) -> ListedCompaction:

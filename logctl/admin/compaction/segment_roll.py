@@ -11,12 +11,31 @@ import uuid
 from collections.abc import Sequence
 from typing import Final
 
+from logctl.client.admin.cluster import topic_operations
+from logctl.client.admin.transactions import is_id_denied
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.security.acl import AclOperation
 
 TRANSACTIONAL_PREFIX: Final = "logctl-compact-"
 _TRANSACTION_TIMEOUT_MS: Final = 60_000
+
+
+def marker_obstacle(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> str:
+    """Return why the user cannot write markers to the topics, as far as reads show that; otherwise ''."""
+    if not (cluster.offers("InitProducerId") and cluster.offers("AddPartitionsToTxn")):
+        return "the cluster has no transactions"
+    for topic, granted in topic_operations(cluster, topics, deadline).items():
+        if granted >= 0 and not granted >> AclOperation.WRITE & 1:
+            return f"the write permission on topic {topic} is missing"
+    if cluster.offers("DescribeTransactions") and is_id_denied(cluster, _new_id(), deadline):
+        return f"the write permission on the transactional ids {TRANSACTIONAL_PREFIX}* is missing"
+    return ""
+
+
+def _new_id() -> str:
+    return f"{TRANSACTIONAL_PREFIX}{uuid.uuid4().hex[:12]}"
 
 
 class MarkerWriter:
@@ -26,7 +45,7 @@ class MarkerWriter:
         from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 
         # Only the first transaction protocol, the default here, adds partitions without writing records to them.
-        self._requests = TransactionRequests(cluster, f"{TRANSACTIONAL_PREFIX}{uuid.uuid4().hex[:12]}")
+        self._requests = TransactionRequests(cluster, _new_id())
         self._identity = self._requests.init_producer_id(_TRANSACTION_TIMEOUT_MS, NO_IDENTITY, deadline)
 
     def write(self, partitions: Sequence[TopicPartition], deadline: Deadline) -> None:

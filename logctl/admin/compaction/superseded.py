@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.admin.compaction.replicas import AssignedReplica
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
@@ -93,6 +94,39 @@ def find_uncompacted(cluster: Cluster, held: Mapping[TopicPartition, Range], who
                     unread.pop(place, None)
         unchecked.update(unread)
     return KeySearch(left, unchecked - left)
+
+
+def find_uncompacted_followers(
+    cluster: Cluster, held: Mapping[AssignedReplica, Range], whole: Deadline
+) -> dict[AssignedReplica, bool]:
+    """Search these offsets of followers as `find_uncompacted` does. Return True for a follower with a repeated or
+    missing key, and False for another follower that was not read in full."""
+    deadline, found = Deadline(2 * _SEARCH_TIMEOUT_S, whole=whole), {}
+    for replica, span in held.items():
+        try:
+            if (repeats := _repeats_key(cluster, replica, span, deadline)) is not False:
+                found[replica] = bool(repeats)
+        except LogctlError:
+            found[replica] = False
+    return found
+
+
+def _repeats_key(cluster: Cluster, replica: AssignedReplica, span: Range, deadline: Deadline) -> bool | None:
+    """Return None if the time or the memory does not suffice."""
+    from logctl.client.consuming.replica_reader import replica_batches
+
+    if deadline.expired:
+        return None
+    seen: set[int] = set()
+    for _, records, _ in replica_batches(cluster, replica.broker, replica.place, span, deadline):
+        for record in records:
+            if span.first <= record.offset < span.end:
+                if record.key is None or hash(record.key) in seen:
+                    return True
+                seen.add(hash(record.key))
+        if deadline.expired or len(seen) > _REMEMBERED_KEYS:
+            return None
+    return False
 
 
 def _split(held: Mapping[TopicPartition, Range]) -> tuple[dict[TopicPartition, Range], dict[TopicPartition, Range]]:

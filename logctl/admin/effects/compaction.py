@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.topic_transition import net_transitions
-from logctl.admin.compaction.cleaner_settings import partitions_text
 from logctl.admin.compaction.compaction import compaction_status
+from logctl.admin.compaction.replicas import assigned_replicas, partitions_text, uncompacted_replicas
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.contexts.session import Session
@@ -49,6 +49,7 @@ def compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequenc
     metadata = cluster.refresh(session.deadline, topics[:limit])
     entities = [Entity("topic", topic) for topic in topics[:limit]]
     described = describe_each(cluster, entities, session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE]).answers
+    is_erasure = any(step.action == "compaction.prove" for step in plan.steps)
     by_name = {topic.name: topic for topic in metadata.topics}
 
     def estimate(batch: Sequence[str]) -> Iterator[Consequence]:
@@ -59,14 +60,21 @@ def compaction_consequences(plan: Plan, session: Session) -> Iterator[Consequenc
         if not present or "compact" not in settings.get(_POLICY, ""):
             return
         partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]
-        if topic.name in triggered or "compact" not in present.get(_POLICY, ""):
-            yield from _removable(session, partitions)
-            yield from _held(session, partitions, settings)
+        if is_erasure:  # the sample does not have the plan's tombstones yet
+            yield from _held(session, partitions, settings)[0]
+        elif topic.name in triggered or "compact" not in present.get(_POLICY, ""):
+            yield from _removable(session, partitions, settings, is_trigger=topic.name in triggered)
         yield from _missed_tombstones(session, partitions, settings, positions)
 
     yield from estimated_in_time("the compaction", list(by_name), estimate, session.deadline)
     if rest := topics[limit:]:
         yield unknown(f"the effect on the compaction of {join_names(rest)} was not estimated", topics=rest)
+
+
+def absent_replica_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the replicas that a trigger cannot compact, because they are down or out of sync."""
+    places = {(topic, number) for step in plan.steps for topic, number in step.arguments.get("places", ())}
+    yield from uncompacted_replicas(assigned_replicas(session.cluster, places, session.deadline), "will not be")
 
 
 @notes_only
@@ -94,10 +102,12 @@ def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Conseq
         places = [(topic, number) for topic, number in arguments["places"]]
         if arguments.get("closes_segments"):
             message = (
-                "each marker takes one offset, which consumers skip; writing markers needs the write permission on "
-                f"the topics and on the transactional ids {TRANSACTIONAL_PREFIX}*"
+                "an empty transaction closes the active segments; its marker takes one offset in each partition, "
+                f"which consumers skip, and needs the write permission on the transactional ids {TRANSACTIONAL_PREFIX}*"
             )
-            yield note("segments-closed", message, partitions=len(places))
+            is_optional = len(plan.steps) == 1
+            advice = "to write nothing, add --no-close-segments" if is_optional else ""
+            yield note("segments-closed", message, advice, partitions=len(places))
             continue
         session.cluster.refresh(session.deadline, by_topic(places))
         held = ranges(session.cluster, places, False, session.deadline)
@@ -108,43 +118,57 @@ def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Conseq
         if quiet:
             names = join_names(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
             message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
-        yield note("partitions-quiet", message, "to compact quiet partitions too, add --close-segments", quiet=quiet)
+        yield note("partitions-quiet", message, "to compact quiet partitions too, use --close-segments", quiet=quiet)
 
 
-def _removable(session: Session, partitions: Sequence[TopicPartition]) -> Iterator[Consequence]:
+def _removable(
+    session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str], *, is_trigger: bool
+) -> Iterator[Consequence]:
+    """Yield what compaction removes and what must wait, or only the reason why nothing can be removed now."""
     topic = partitions[0][0]
     sample = sample_keys(session.cluster, topic, [number for _, number in partitions], with_oldest=True)
+    waits, holds_all = _held(session, partitions, settings)
     if sample is None:
         yield unknown(f"the records of topic {topic} cannot be read, so what compaction removes is unknown")
-        return
-    if sample.keyless:
+    elif sample.keyless:
         total = sample.records + sample.keyless
         message = (
             f"{sample.keyless:,} of {counted(total, 'sampled record')} of topic {topic} ({sample.keyless / total:.0%}) "
             "have no key: compaction deletes all such records, and brokers refuse writes without a key"
         )
         yield warning("keyless-records", message, topic=topic, sampled=total, keyless=sample.keyless)
-    if sample.records or not sample.keyless:
+    if holds_all:
+        message = f"nothing can be removed now: all {holds_all.message}"
+        yield holds_all._replace(message=message, severity=Severity.WARNING if is_trigger else Severity.NOTE)
+        return
+    if sample is not None and (sample.records or not sample.keyless):
         message = (
             f"{sample.superseded:,} of {counted(sample.records, 'sampled record')} with a key in topic {topic} "
-            "can be removed, because a later record has the same key"
+            f"can be removed{' now or later' if waits else ''}, because a later record has the same key"
         )
         message = message if sample.records else f"the sample of topic {topic} has no records"
         yield note("compaction-removes", message, topic=topic, sampled=sample.records, superseded=sample.superseded)
+    yield from waits
 
 
-def _held(session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str]) -> Iterator[Consequence]:
-    topic, cluster = partitions[0][0], session.cluster
+def _held(
+    session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str]
+) -> tuple[list[Consequence], Consequence | None]:
+    """Return a note for each cause that holds records back, and the note whose cause holds all records, if any."""
+    topic, cluster, waits = partitions[0][0], session.cluster, []
     whole, stable = (ranges(cluster, partitions, committed, session.deadline) for committed in (False, True))
     if behind := sum(whole[partition].end - stable[partition].end for partition in partitions):
         message = f"{counted(behind, 'record')} of topic {topic} cannot be compacted until open transactions end"
-        yield note("compaction-waits", message, topic=topic, records=behind, cause="last stable offset")
+        advice = "`logctl txn list` shows the transactions"
+        waits.append(note("compaction-waits", message, advice, topic=topic, records=behind, cause="last stable offset"))
     if lag_ms := _whole_number(settings.get(_LAG)):
         young = _offsets_at_age(session, partitions, lag_ms)
         if records := sum(whole[partition].end - offset for partition, offset in young.items() if offset >= 0):
-            age = f"are younger than {_LAG} ({duration_text(lag_ms)})"
-            message = f"{counted(records, 'record')} of topic {topic} {age}, and cannot be compacted yet"
-            yield note("compaction-waits", message, topic=topic, records=records, cause=_LAG)
+            message = f"{counted(records, 'record')} of topic {topic} must wait for {_LAG} ({duration_text(lag_ms)})"
+            advice = f"to compact them now, run `logctl config set --topic {topic} {_LAG}=0`"
+            waits.append(note("compaction-waits", message, advice, topic=topic, records=records, cause=_LAG))
+    total = sum(end - first for first, end in whole.values())
+    return waits, next((entry for entry in waits if entry.fields["records"] >= total), None)
 
 
 def _missed_tombstones(

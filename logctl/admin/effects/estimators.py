@@ -4,6 +4,7 @@ from typing import Final
 
 from logctl.admin.changes.resource_kinds import Estimator
 from logctl.admin.effects.compaction import (
+    absent_replica_consequences,
     active_segment_consequences,
     compaction_consequences,
     triggered_size_consequences,
@@ -31,7 +32,12 @@ from logctl.admin.effects.topics import (
 )
 
 ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
-    "compaction": (triggered_size_consequences, active_segment_consequences, compaction_consequences),
+    "compaction": (
+        absent_replica_consequences,
+        triggered_size_consequences,
+        active_segment_consequences,
+        compaction_consequences,
+    ),
     "config": (
         dead_letter_consequences,
         delivery_limit_consequences,

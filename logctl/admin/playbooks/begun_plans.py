@@ -30,6 +30,7 @@ def taken_up(
         run = resumed_run(session, plan, Origin(command, resumes=plan.plan_id))
     except (OnlyListed, UsageError):
         return None
-    if plan.moves_replicas and plan.remaining and plan.outcome == PARTLY and not run.plan.steps:
-        return None  # the moves have missed their aim, which a new plan may reach
+    compacts = any(step["action"].startswith("compaction.") for step in plan.document.get("steps", ()))
+    if (plan.moves_replicas or compacts) and plan.remaining and plan.outcome == PARTLY and not run.plan.steps:
+        return None  # the steps have missed their aim, which a new plan may reach
     return None if plan.is_foreign and record.is_repeated and run.plan.steps else run

@@ -211,6 +211,15 @@ def _describe_request(ids: list[str]) -> DescribeTransactionsRequest:
     return DescribeTransactionsRequest(transactional_ids=ids)
 
 
+def is_id_denied(cluster: Cluster, transactional_id: str, deadline: Deadline) -> bool:
+    """Return whether the user has no right on the id. Any broker checks that, so no coordinator is looked up, which
+    would create the topic of the transaction state."""
+    response = cluster.client.ask(cluster.entrance(deadline), _describe_request([transactional_id]), deadline)
+    return any(
+        state.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED for state in response.transaction_states
+    )
+
+
 def ids_may_be_hidden(cluster: Cluster, deadline: Deadline) -> bool:
     """Return whether listings may omit transactional ids, because the user may not describe every id."""
     return is_id_hidden(cluster, _PROBE_ID, deadline)

@@ -19,6 +19,7 @@ PLUGIN = Plugin(
     },
     kinds_outside_cluster=("backup-point", "backup-store"),
     ruled_actions=(RuledAction("backup-store.prune", "topic", "last_copies", is_deletion=True),),
+    consequences={"erasure": ".backup.admin.erased_keys"},
     deletion_backup=".backup.admin.deletions",
     restore_ends=".backup.admin.restore_ledger",
 )

@@ -43,7 +43,10 @@ PLUGIN = Plugin(
         ".mirror.admin.health",
         cause_kinds=("mirror-stopped", "mirror-behind"),
     ),
-    consequences=dict.fromkeys(("log", "definition"), ".mirror.admin.trimmed_copies"),
+    consequences={
+        **dict.fromkeys(("log", "definition"), ".mirror.admin.trimmed_copies"),
+        **dict.fromkeys(("erasure", "tombstones"), ".mirror.admin.erased_keys"),
+    },
     backlog_filter=".mirror.admin.health",
     group_prefix="logctl-mirror.",
     topics=(

@@ -45,9 +45,9 @@ def own_settings(logctl: Logctl, name: str) -> dict[str, str]:
 def test_a_topic_is_compacted_on_demand(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
     name = fresh("table")
     table(logctl, name)
-    fill(cluster, name)  # Apache Kafka keeps repeated keys in the active segment
+    fill(cluster, name)
     before = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
-    done = logctl("compact", "trigger", name, "--wait", "-y", code=4 if "apache" in cluster.name else 0)
+    done = logctl("compact", "trigger", name, "--wait", "-y")
     assert f"triggered the compaction of topic {name}" in done.err
     assert "MiB before, " in done.err
     after = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
@@ -123,7 +123,7 @@ def updates(logctl: Logctl, name: str, count: int, *configs: str) -> None:
 def test_a_trigger_fails_when_superseded_records_stay_in_the_active_segment(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("table")
     updates(logctl, name, 20_000)
-    failed = logctl("compact", "trigger", name, "-y", code=1).err
+    failed = logctl("compact", "trigger", name, "--no-close-segments", "-y", code=1).err
     assert "old records remain in partition 0" in failed
     assert "active segment" in failed
     assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
@@ -143,7 +143,17 @@ def test_a_log_in_the_active_segment_is_held_and_a_trigger_gives_its_sizes(logct
 def test_a_trigger_fails_when_all_records_are_too_young(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("table")
     updates(logctl, name, 200, "min.compaction.lag.ms=3600000")
+    preview = logctl("compact", "trigger", name, "--dry-run").err
+    assert (preview.count("can be removed"), "nothing can be removed now" in preview) == (1, True)
     assert "yet because of min.compaction.lag.ms" in logctl("compact", "trigger", name, "--wait", "-y", code=1).err
+
+
+@only("apache")
+def test_the_status_has_no_empty_columns_in_a_table_and_all_columns_in_csv(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("table")
+    table(logctl, name)
+    assert logctl("compact", "status", name).out.splitlines()[0].split() == ["PARTITION", "BROKER", "SIZE", "DUE-FROM"]
+    assert "held" in logctl("compact", "status", name, "-o", "csv").out.splitlines()[0].lower()
 
 
 def write_hours_ago(cluster: MatrixCluster, name: str, partition: int, hours: int, *records: tuple) -> None:
@@ -171,9 +181,9 @@ def test_a_quiet_partition_is_named_and_compacted_by_the_offered_command(logctl,
     write_hours_ago(cluster, name, 0, 4, *[("a", "v")] * 100)
     write_hours_ago(cluster, name, 0, 2, ("closes the segment", "v"))
     write_hours_ago(cluster, name, 1, 2, ("deleted", "secret"), *others, ("deleted", None))
-    preview = logctl("compact", "trigger", name, "--dry-run", "-o", "json").json["consequences"]
+    preview = logctl("compact", "trigger", name, "--no-close-segments", "--dry-run", "-o", "json").json["consequences"]
     assert {"quiet": {name: [0, 1]}} in [entry["fields"] for entry in preview]
-    result = logctl("compact", "trigger", name, "--wait", "-y", "-o", "json", code=4).json
+    result = logctl("compact", "trigger", name, "--no-close-segments", "--wait", "-y", "-o", "json", code=4).json
     [left] = result["remaining"]
     assert (result["complete"], left["fields"]["partitions"]) == (False, [1])
     logctl(*left["advice"].partition("logctl ")[2].split(), "-y")

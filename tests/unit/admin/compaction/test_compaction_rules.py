@@ -11,6 +11,7 @@ from logctl.admin.changes.events import Remains
 from logctl.admin.compaction import cleaner_settings, compaction, superseded
 from logctl.admin.compaction.cleaner_settings import TEMPORARY, CloseTriggers, OpenTrigger, RestoreCleaning
 from logctl.admin.compaction.compaction import CompactedReplica, CompactNow, TriggerCompaction
+from logctl.admin.compaction.replicas import DOWN, OUT_OF_SYNC, AssignedReplica
 from logctl.admin.compaction.segment_roll import MarkerWriter
 from logctl.admin.compaction.superseded import KeySearch
 from logctl.admin.journal.history import DONE
@@ -25,6 +26,7 @@ OWN = {RATIO: "0.9", SEGMENT: None}
 KILLED, RUNNING = OpenTrigger("plan", OWN, None), OpenTrigger("plan", OWN, 42)
 A, B = Entity("topic", "a"), Entity("topic", "b")
 A0, A1, B0 = ("a", 0), ("a", 1), ("b", 0)
+A0_LEADER, A0_FOLLOWER, B0_LEADER = AssignedReplica(*A0, 1), AssignedReplica(*A0, 2), AssignedReplica(*B0, 1)
 DENIED = AccessDenied("denied")
 
 
@@ -148,6 +150,15 @@ def test_a_trigger_needs_both_settings_and_the_sizes(monkeypatch, lacking):
     assert cleaner_settings.trigger_support(None, ["a"], None).obstacle
 
 
+def test_segments_are_closed_by_default_unless_a_right_is_missing(monkeypatch, session):
+    fix_results(monkeypatch, compaction, marker_obstacle="")
+    assert [CompactNow(("a",), (), True, wish)._closing(session, ["a"])[0] for wish in (None, False)] == [True, False]
+    fix_results(monkeypatch, compaction, marker_obstacle="no permission")
+    assert CompactNow(("a",))._closing(session, ["a"]) == (False, "no permission")
+    with pytest.raises(AccessDenied):
+        CompactNow(("a",), closes_segments=True)._closing(session, ["a"])
+
+
 def test_temporary_values_without_a_journal_entry_stay_with_a_warning():
     plan = TriggerCompaction((A0, B0), dict.fromkeys("ab", TEMPORARY), True, False, {"a": KILLED}).plan(snapshot())
     [step], (kept, killed) = plan.steps, plan.warnings
@@ -167,6 +178,10 @@ def test_temporary_values_without_a_journal_entry_stay_with_a_warning():
         ({"backoff_s": 60}, ["b"], {}, []),
         ({"left": {A0, B0}}, ["b"], {"a": True}, []),
         ({"unchecked": {B0}}, [], {"b": False}, []),
+        ({"follower": DOWN}, [], {"a": True}, []),
+        ({"follower": OUT_OF_SYNC}, [], {"a": True}, []),
+        ({"repeats": {A0_FOLLOWER: True}}, [], {"a": True}, []),
+        ({"repeats": {A0_FOLLOWER: False}}, [], {"a": False}, []),
     ],
 )
 def test_a_trigger_by_settings_reports_each_topic(monkeypatch, session, state, failed, remains, marked):
@@ -176,7 +191,9 @@ def test_a_trigger_by_settings_reports_each_topic(monkeypatch, session, state, f
         monkeypatch,
         cleaner_settings,
         _backoff_s=state.get("backoff_s", 15),
-        ranges={},
+        ranges=dict.fromkeys((A0, B0), Range(0, 9)),
+        assigned_replicas={A0_LEADER: "", A0_FOLLOWER: state.get("follower", ""), B0_LEADER: ""},
+        find_uncompacted_followers=state.get("repeats", {}),
         describe_settings=[],
         MarkerWriter=Mock(write=lambda places, _: written.extend(places)),
         change_settings={A: None, B: state.get("refused")},
@@ -184,7 +201,9 @@ def test_a_trigger_by_settings_reports_each_topic(monkeypatch, session, state, f
         find_uncompacted=KeySearch(state.get("left", ()), state.get("unchecked", ())),
     )
     monkeypatch.setattr(
-        cleaner_settings, "leader_sizes", lambda *_: {A0: 9 if SimulatedDeadline.now_s < shrinks_s else 5, B0: 9}
+        cleaner_settings,
+        "replica_sizes",
+        lambda *_: {A0_LEADER: 9 if SimulatedDeadline.now_s < shrinks_s else 5, B0_LEADER: 9},
     )
     if "cancelled" in state:
         session.deadline.cancel()
@@ -209,15 +228,24 @@ def test_a_trigger_by_settings_reports_each_topic(monkeypatch, session, state, f
         ({"state": "held", "held_by": "last stable offset"}, {}, ["a"], {}),
         ({"state": "held", "held_by": "min.compaction.lag.ms"}, {"size": 5}, [], {"a": True}),
         ({"first_dirty_offset": 10, "held_by": "last stable offset"}, {}, [], {}),
+        ({"state": "clean"}, {"follower": DOWN}, [], {"a": True}),
+        ({"state": "clean"}, {"follower": DOWN, "waits": False}, [], {"a": True}),
+        ({"state": "clean"}, {"follower": OUT_OF_SYNC}, [], {"a": True}),
+        ({"state": "clean"}, {"follower": "", "missing": {2: DENIED}, "waits": False}, [], {"a": True}),
+        ({"state": "clean"}, {"follower": ""}, [], {"a": True}),
     ],
 )
 def test_a_trigger_by_request_must_reach_the_end_offset(monkeypatch, session, replica, state, failed, remains):
     entry = SimpleNamespace(error_code=state.get("code", 0), error_message=None, end_offset=10)
     replicas = [CompactedReplica(A0, 1, True, "cleaning", 9, first_dirty_offset=9)._replace(**replica)]
-    gathered = Mock(answers={(1, A0): entry}, missing=state.get("missing", {}))
+    assigned = {A0_LEADER: ""} | ({A0_FOLLOWER: state["follower"]} if "follower" in state else {})
+    missing = state.get("missing", {})
+    gathered = Mock(answers={(node, A0): entry for node in (1, 2) if node not in missing}, missing=missing)
+    fix_results(monkeypatch, compaction, assigned_replicas=assigned)
     fix_results(monkeypatch, compaction, compact_partitions=gathered, _reported=Mock(replicas=replicas))
-    monkeypatch.setattr(compaction, "leader_sizes", Mock(side_effect=[{A0: 9}, {A0: state.get("size", 9)}]))
-    arguments = {"places": [A0], "waits": True}
+    sizes = Mock(side_effect=[{A0_LEADER: 9}, {A0_LEADER: state.get("size", 9)}])
+    monkeypatch.setattr(cleaner_settings, "replica_sizes", sizes)
+    arguments = {"places": [A0], "waits": state.get("waits", True)}
     assert compaction.trigger(session, arguments, True) == {}
     assert finish(compaction.trigger(session, arguments, False)) == (failed, remains)
 

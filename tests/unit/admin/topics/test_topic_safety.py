@@ -6,6 +6,7 @@ from support.fakes.assessed import judged
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.compaction.cleaner_settings import LogSizes, OpenTrigger, operator_settings, refuse_running
+from logctl.admin.compaction.replicas import AssignedReplica
 from logctl.admin.topics.growth import AddPartitions
 from logctl.common.errors import Declined, OperationFailed
 
@@ -44,7 +45,8 @@ def test_only_a_running_trigger_of_the_same_topic_refuses_another():
     ("samples", "progress"), [([10, 8, 6], [False, True, True]), ([12, 8, 9, 7], [False, True, False, False])]
 )
 def test_steady_writes_cannot_prolong_the_temporary_settings(samples, progress):
-    sizes = LogSizes({("orders", 0): 10, ("prices", 0): 10})
+    orders, prices = AssignedReplica("orders", 0, 1), AssignedReplica("prices", 0, 1)
+    sizes = LogSizes({orders: 10, prices: 10}, [orders, prices])
     assert not sizes.has_not_shrunk("unreported")
-    assert [sizes.update({("orders", 0): size}) for size in samples] == progress
+    assert [sizes.update({orders: size}) for size in samples] == progress
     assert (sizes.has_not_shrunk("orders"), sizes.has_not_shrunk("prices")) == (False, True)
