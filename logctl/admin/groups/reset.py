@@ -104,6 +104,9 @@ class ResetGroups(NamedTuple):
             if state is not None and is_live(state) and not self.remove_members:
                 refused = live_group(name, state)
                 if not self.skip_live:
+                    refused.hint = (
+                        f"add --remove-members to reset a running group, or to preview that; or {refused.hint}"
+                    )
                     raise refused
                 warnings.append(f"{refused.message}; the group is skipped")
                 continue
