@@ -18,6 +18,7 @@ from collections.abc import Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
+from logctl.admin.changes.cordons import stopped_cordons, with_kept_cordons, without_cordons
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, validate_plan
 from logctl.admin.changes.guard import (
@@ -301,7 +302,9 @@ def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED
     from logctl.admin.journal.undo import UndoPlan
 
     record.refuse_unsettled("undone")
-    return plan_change(session, UndoPlan(record, session.target), origin._replace(undoes=record.plan_id))
+    stopped = stopped_cordons(record.plan(), session) if record.moves_replicas else ()
+    undo: Operation = UndoPlan(record.without_cordons(stopped), session.target)
+    return plan_change(session, with_kept_cordons(undo, stopped), origin._replace(undoes=record.plan_id))
 
 
 def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
@@ -406,6 +409,7 @@ def _taken_over(claimed: ChangeRun, record: JournalledPlan) -> ChangeRun:
 def _journalled_run(session: Session, plan: Plan, record: JournalledPlan, origin: Origin) -> tuple[ChangeRun, Snapshot]:
     from logctl.admin.journal.history import DONE
 
+    plan = without_cordons(plan, stopped_cordons(plan, session))
     source, snapshot = f"plan {record.plan_id}", observe(session, plan.wants)
     run = _remaining_run(session, plan, snapshot, source, origin, record.done, tuple(record.steps))
     if record.outcome == DONE and run.plan.steps:

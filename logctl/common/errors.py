@@ -21,6 +21,8 @@ class LogctlError(Exception):
     resource_name = ""
     journal_code = ""
     """Stored with the error in the audit journal, if a later command must recognise the error."""
+    stopped_brokers: tuple[int, ...] = ()
+    """The brokers that must run again before the change can be resumed."""
     lines: tuple[str, ...] = ()
     """The errors that the message joins, if a terminal is to show each on its own line."""
 

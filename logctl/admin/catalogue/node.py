@@ -170,21 +170,20 @@ def drain(
     cordon: Annotated[
         bool, Argument("Keep new replicas off the broker until `logctl node undrain` (Apache Kafka 4.3 or later).")
     ] = False,
-) -> Operation:
+) -> Operation | Unresolved:
     """Move all replicas off a broker, preferring other racks and the least loaded brokers.
 
     Replicas move in waves, with the throttle and safety checks of `logctl reassign execute`. --timeout is the longest
     time without progress. After Ctrl-C the cluster finishes the current wave; repeat the command or run
     `logctl audit resume` to move the rest and remove the throttles.
     """
-    from logctl.admin.moves.continuation import ContinuableMoves
+    from logctl.admin.moves.continuation import ContinuableMoves, ContinuableRequest
     from logctl.admin.moves.limits import pace_or_default
-    from logctl.admin.nodes.cordon import with_cordon
+    from logctl.admin.nodes.cordon import CordonedDrain
     from logctl.admin.nodes.decommission import Decommission
 
     drained = Decommission(node, drain=True, only_drain=True, pace=pace_or_default(throttle, batch, per_broker, allow))
-    title = f"move all replicas off node {node} and keep new replicas off it"
-    return ContinuableMoves(with_cordon(title, node, True, drained) if cordon else drained)
+    return ContinuableRequest(CordonedDrain(node, drained)) if cordon else ContinuableMoves(drained)
 
 
 @change(actions="config.change replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})

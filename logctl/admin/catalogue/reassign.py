@@ -188,11 +188,18 @@ def _progress(session: Session, source: str | None, *, samples: bool) -> Poll:
 @read(RUNS)
 def list_(session: Session) -> View:
     """List the cluster's past and running reassignments: this machine's, and those in a shared journal."""
-    from logctl.admin.moves.journalled import reassignments_of, targets_of
+    from logctl.admin.moves.journalled import listed_state, reassignments_of, targets_of
 
+    records = reassignments_of(session.cluster, session.deadline, whole=True)
     items = [
-        {"name": one.plan_id, "at": one.at, "state": one.state, "partitions": len(targets_of(one)), "title": one.title}
-        for one in reassignments_of(session.cluster, session.deadline, whole=True)
+        {
+            "name": record.plan_id,
+            "at": record.at,
+            "state": listed_state(record, records[number + 1 :]),
+            "partitions": len(targets_of(record)),
+            "title": record.title,
+        }
+        for number, record in enumerate(records)
     ]
     return RUNS.view(items, cluster_id=session.cluster.cluster_id)
 

@@ -23,6 +23,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.outcomes import outcome, progress_text, repeats_outcome
 from logctl.admin.changes.preview import service_lines
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.listings.wording import with_noun
 from logctl.common.errors import DeadlineExceeded, LogctlError
 from logctl.security.secrets import concealed
 
@@ -111,10 +112,13 @@ class ChangeAccount:
         """Add to the hint how to go on, where something was done and something is left."""
         open_end = isinstance(error, DeadlineExceeded) or bool(self.accepted and self.failed)
         if self.begun and self.plan_id is not None and open_end and not isinstance(error, ChangeIgnored):
-            error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on()]))
+            error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on(error)]))
 
-    def how_to_go_on(self) -> str:
+    def how_to_go_on(self, cause: LogctlError | None = None) -> str:
         going = f"continue the unfinished change with `logctl audit resume {self.plan_id}`"
+        errors = [*self.failed.values(), *([cause] if cause else [])]
+        if stopped := sorted({broker for error in errors for broker in error.stopped_brokers}):
+            return f"after the start of {with_noun('broker', stopped)}, {going}"
         if any(error.kafka_name in _INVALID_INPUT for error in self.failed.values()):
             going = "correct the refused values in the file or the arguments, and repeat the command"
         if any(step.undo is not None for step in self.plan.steps):

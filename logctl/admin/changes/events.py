@@ -8,7 +8,7 @@ from typing import NamedTuple
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Step
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure
+from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, PartialFailure
 
 Outcomes = Mapping[Resource, LogctlError | None]
 """What became of each resource of a step: None where it was done."""
@@ -16,6 +16,10 @@ Outcomes = Mapping[Resource, LogctlError | None]
 
 class StepLeftOut(OperationFailed):
     """A step was not started, because an earlier step has failed."""
+
+
+class StepStalled(DeadlineExceeded):
+    """A step has made no progress in time. The error has the cause and the advice, so it is also the plan's error."""
 
 
 class ChangeIgnored(OperationFailed):

@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 
 State = Mapping[str, Any] | None
 """A resource as it can be observed, in plain values; None: it does not exist."""
+DISPLACED: Final = "preferred_leader_displaced"
+"""In the state of a partition's replicas: the preferred leader is in sync, but does not lead."""
 IN_PROGRESS: Final = "in_progress"
 """In a state: it is still as it was, but the cluster is changing it."""
 BY_STEP: Final = "verified_by_step"

@@ -14,7 +14,7 @@ from logctl.admin.changes.automatic_rates import is_automatic_setting
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import CLEANING_UP, LOWER_MIN_ISR, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State
+from logctl.admin.changes.snapshot import BY_STEP, DISPLACED, Resource, Snapshot, State
 from logctl.client.admin.configs import HIDDEN, Entity
 from logctl.common.errors import StalePlan
 from logctl.security.secrets import fits_mask
@@ -262,6 +262,9 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot, begun: Collec
         resources = about(plan, plan.steps[index])
         if any(states.get(resource) is ChangeState.OPEN for resource in resources):
             return True
+        is_cut_short = index in begun and index not in known and plan.steps[index].arguments.get("elects")
+        if is_cut_short and any((state_of(snapshot, resource) or {}).get(DISPLACED) for resource in resources):
+            return True  # the cluster has finished the wave, but not its elections
         doubtful = (ChangeState.EITHER, ChangeState.BETWEEN)
         return index not in known and (not resources or any(states.get(resource) in doubtful for resource in resources))
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from copy import copy
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
+from logctl.admin.changes.cordons import without_cordons
 from logctl.admin.changes.operation import CLEANING_UP, Plan
 from logctl.admin.changes.plan_files import plan_from, state_file_owners
 from logctl.admin.changes.snapshot import Resource, State
@@ -86,6 +88,7 @@ class JournalledPlan:
         self.undone_by: str | None = None
         self.undone_whole = False
         self.overrides = _overrides(planned)
+        self._skipped_cordons: tuple[str, ...] = ()
 
     @property
     def title(self) -> str:
@@ -139,7 +142,14 @@ class JournalledPlan:
 
     def plan(self) -> Plan:
         """Parse the recorded plan. Raises UsageError if this version of logctl cannot read the plan."""
-        return plan_from(self.document, f"plan {self.plan_id} in the audit journal")
+        plan = plan_from(self.document, f"plan {self.plan_id} in the audit journal")
+        return without_cordons(plan, self._skipped_cordons)
+
+    def without_cordons(self, brokers: tuple[str, ...]) -> JournalledPlan:
+        """Return a copy whose plan leaves out the cordons of these brokers."""
+        record = copy(self)
+        record._skipped_cordons = brokers
+        return record
 
     def step(self, number: int) -> StepRecord:
         return self.steps.get(number, StepRecord())

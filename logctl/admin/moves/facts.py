@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
@@ -97,11 +97,15 @@ def room_of(log_dir: BrokerLogDir) -> int | None:
     return max(above_reserve, spare) if spare > 0 else above_reserve
 
 
-def volumes_of(log_dirs: Iterable[BrokerLogDir]) -> Iterator[BrokerLogDir]:
+def volumes_of(log_dirs: Collection[BrokerLogDir]) -> Iterator[BrokerLogDir]:
     """Yield an open directory for each volume whose size is reported. Directories of a broker that report the same
-    size and nearly the same free space count as one volume."""
+    size and nearly the same free space count as one volume. A broker that is cordoned as a whole gets replicas only
+    after its cordon is lifted, so all its working directories count."""
+    uncordoned = {log_dir.broker for log_dir in log_dirs if is_open(log_dir)}
     volumes: dict[tuple[int, int], list[int]] = {}
-    for log_dir in filter(is_open, log_dirs):
+    for log_dir in log_dirs:
+        if log_dir.failure is not None or (log_dir.cordoned and log_dir.broker in uncordoned):
+            continue
         if log_dir.total_bytes is not None and log_dir.usable_bytes is not None:
             counted = volumes.setdefault((log_dir.broker, log_dir.total_bytes), [])
             if all(abs(log_dir.usable_bytes - other) > _SAME_VOLUME_BYTES for other in counted):
@@ -109,7 +113,7 @@ def volumes_of(log_dirs: Iterable[BrokerLogDir]) -> Iterator[BrokerLogDir]:
                 yield log_dir
 
 
-def room_bytes(log_dirs: Iterable[BrokerLogDir]) -> dict[int, int]:
+def room_bytes(log_dirs: Collection[BrokerLogDir]) -> dict[int, int]:
     """Return the room of each broker."""
     room: Counter[int] = Counter()
     for volume in volumes_of(log_dirs):

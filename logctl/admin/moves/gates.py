@@ -16,9 +16,11 @@ from logctl.admin.moves.facts import RESERVE_PERCENT, MoveFacts, facts_of, room_
 from logctl.admin.moves.held import HeldPartition, every_partition, first_names, refuse_leaderless, refuse_stopped
 from logctl.admin.moves.leftovers import claims_in, running_elsewhere
 from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.moves.stopped_brokers import stopped_brokers
 from logctl.admin.partitions.partitions import place_text
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.positions import TopicPartition
+from logctl.common.errors import OperationFailed
 
 
 class ClosedGate(NamedTuple):
@@ -54,12 +56,12 @@ def closed_gates(
     named = [held for held in partitions if held.place in wanted]
     if not (changing := [held for held in named if held.is_moving or held.target != wanted[held.place]]):
         return []
-    refuse_leaderless(changing)
     by_place = {held.place: move_of(held, wanted[held.place], facts) for held in changing}
     moves = list(by_place.values())
-    refuse_stopped((broker for move in moves for broker in move.adding), running)
     moving = [held for held in changing if held.is_moving]
     continued = {held.place for held in moving if {*held.target} == {*wanted[held.place]}}
+    refuse_leaderless(changing)
+    _refuse_stopped_destinations(moves, [by_place[place] for place in sorted(continued)], snapshot)
     superseded = [held for held in moving if not {*held.settled, *wanted[held.place]}.issuperset(held.target)]
     return [
         *health_gates(partitions, moves, running),
@@ -70,6 +72,15 @@ def closed_gates(
         *disk_gate(stages((move for move in moves if move.place not in continued), room_bytes(facts.log_dirs))[1]),
         *throttle_gate([[by_place[place] for place in wave if place in by_place] for wave in waves], fixed_bytes_per_s),
     ]
+
+
+def _refuse_stopped_destinations(moves: Wave, continued: Wave, snapshot: Snapshot) -> None:
+    """Raise OperationFailed if a new replica is on a broker that is not running. `continued`: the running moves."""
+    brokers, advice = stopped_brokers(continued, snapshot.brokers)
+    if brokers:
+        waiting = [move for move in continued if brokers[0] in move.adding]
+        raise OperationFailed(f"broker {brokers[0]} is down, and the move of {_names(waiting)} waits for it", advice)
+    refuse_stopped((broker for move in moves for broker in move.adding), snapshot.brokers)
 
 
 def move_of(held: HeldPartition, replicas: tuple[int, ...], facts: MoveFacts) -> ReplicaMove:

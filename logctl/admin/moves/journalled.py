@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable
 from functools import partial
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview_tables import PreviewTable
 from logctl.admin.journal.cluster_plans import cluster_plans
-from logctl.admin.journal.history import INTERRUPTED, RUNNING, UNKNOWN, History, JournalledPlan
+from logctl.admin.journal.history import DONE, INTERRUPTED, RUNNING, UNDONE, UNKNOWN, History, JournalledPlan
 from logctl.admin.moves.grid import GRID_CELLS, GridMove, replica_grid
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in
 from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.common.files.text import STDIN, source_name
@@ -41,6 +43,23 @@ def unfinished_reassignments(cluster: Cluster, deadline: Deadline) -> list[Journ
     last = [record for record in records if not record.is_foreign][-1:]
     unfinished = (record for record in records if record.state in (RUNNING, INTERRUPTED, UNKNOWN))
     return [record for record in unfinished if record.is_foreign or record in last]
+
+
+def listed_state(record: JournalledPlan, later: Iterable[JournalledPlan]) -> str:
+    """Return the state of a reassignment. An interrupted reassignment is 'cancelled' once a `later` plan has cancelled
+    one of its moves, and 'undone' once moves have also returned its other begun partitions to their brokers."""
+    if record.state not in (INTERRUPTED, UNKNOWN):
+        return record.state
+    steps = (step for number, step in enumerate(record.plan().steps) if number in record.steps)
+    begun = {target.place: {*target.origin} for target in targets_of_plan(Plan("", steps=tuple(steps)))}
+    cancelled, returned = set[TopicPartition](), set[TopicPartition]()
+    for plan in (other.plan() for other in later if other.state == DONE):
+        for step in (step for step in plan.steps if step.action == "move.cancel"):
+            cancelled |= begun.keys() & {(topic, number) for topic, number in step.arguments["partitions"]}
+        returned |= {target.place for target in targets_of_plan(plan) if begun.get(target.place) == {*target.replicas}}
+    if returned and begun.keys() <= returned | cancelled:
+        return UNDONE
+    return "cancelled" if cancelled else record.state
 
 
 def targets_of(record: JournalledPlan) -> tuple[TargetReplicas, ...]:

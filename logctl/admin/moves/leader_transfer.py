@@ -52,7 +52,7 @@ def reordered_and_elected(title: str, targets: Sequence[TargetReplicas], snapsho
     orders = {target.place: target.replicas for target in targets}
     places = {name: tuple(numbers) for name, numbers in by_topic(orders).items()}
     election = Elect(ElectionType.PREFERRED, places).plan(with_replicas(snapshot, orders))._replace(notes=())
-    return merge_plans(title, (schedule(targets, snapshot, MoveLimits()).plan(title), election))
+    return merge_plans(title, (schedule(targets, snapshot, MoveLimits()).plan(title, elects=False), election))
 
 
 def with_replicas(snapshot: Snapshot, targets: Mapping[TopicPartition, tuple[int, ...]]) -> Snapshot:

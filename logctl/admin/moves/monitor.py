@@ -8,9 +8,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import inf
 from typing import NamedTuple
 
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.moves.balance.waves import ReplicaMove, busiest_bytes, duration_s
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
+from logctl.admin.moves.stopped_brokers import StoppedBrokers, stopped_brokers
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.partitions import under_way
@@ -45,6 +47,7 @@ class RunningMoves(NamedTuple):
     left: TimeLeft | None = None
     throttle_bytes_per_s: int | None = None
     stuck: str = ""
+    stopped: StoppedBrokers = StoppedBrokers()
 
     def left_with(self, later_bytes: int, later_busiest_bytes: int) -> TimeLeft | None:
         """Including waves that have not begun: at the throttle as far as this wave reaches it, else at its rate."""
@@ -92,7 +95,8 @@ class MoveMonitor:
         moves = [self._measured(place, move, seen, throttles) for place, move in sorted(moving.items())]
         if len(self._each) > known:
             self._all = CopyHistory()  # another wave is no growth of logs
-        return self._together(self._with_starved(moves, seen.at_s), seen.at_s)
+        stopped = stopped_brokers((move.rest for move in moves), seen.brokers)
+        return self._together(self._with_starved(moves, seen.at_s), seen.at_s)._replace(stopped=stopped)
 
     def _with_starved(self, moves: list[RunningMove], at_s: float) -> list[RunningMove]:
         """Mark the moves without progress. The moves from one broker share a throttle, as do the moves to one broker,
@@ -169,7 +173,7 @@ class SeenReplicas:
     ) -> None:
         self.at_s = at_s
         self.reporting = {one.broker for one in log_dirs}
-        self._brokers, self._leaders = brokers, leaders
+        self.brokers, self._leaders = brokers, leaders
         self._with_failed_dir = {one.broker for one in log_dirs if one.failure is not None}
         self._replicas = {
             ((replica.topic, replica.partition), one.broker): (replica.size_bytes, one.usable_bytes)
@@ -186,10 +190,12 @@ class SeenReplicas:
 
     def obstacle(self, rest: ReplicaMove) -> str:
         if rest.leader < 0:
-            return "a moving partition has no leader to copy from"
+            down = [broker for broker in rest.before if broker not in self.brokers]
+            cause = f"{with_noun('broker', down)} {'is' if len(down) == 1 else 'are'} down, so " if down else ""
+            return f"{cause}a moving partition has no leader to copy from"
         for broker in rest.adding:
             size, usable_bytes = self._replicas.get((rest.place, broker), (None, None))
-            if broker not in self._brokers:
+            if broker not in self.brokers:
                 return f"broker {broker} is down"
             if self.reporting and broker not in self.reporting:
                 return f"broker {broker} does not answer"

@@ -90,6 +90,7 @@ class ListedProgress(TypedDict):
         str | None, "id for `logctl audit resume`, if an ended command has left moves or throttles; else null"
     ]
     moves: list[ListedMove]
+    advice: Annotated[str | None, "what to do about stopped brokers that the reassignment needs; null: none is stopped"]
 
 
 def _progress(item: Mapping[str, Any]) -> str:
@@ -114,7 +115,7 @@ _OF_PROGRESS = (
     plain("REASON", "stuck"),
     Column("THROTTLED-TOPICS", lambda item: joined(item["throttled_topics"])),
 )
-_INTERRUPTED = (plain("INTERRUPTED-PLAN", "interrupted_plan"),)
+_INTERRUPTED = (plain("INTERRUPTED-PLAN", "interrupted_plan"), Column("ADVICE", lambda item: item["advice"]))
 PROGRESS = Listing(
     "reassignments",
     ListedProgress,
@@ -127,7 +128,7 @@ PROGRESS = Listing(
 class ListedReassignmentRun(TypedDict):
     name: Annotated[str, "the reassignment's id, as `logctl audit list` shows it"]
     at: Annotated[str, "when the reassignment was planned, in UTC"]
-    state: Annotated[str, "the reassignment's state in the audit journal, such as running, done, failed or interrupted"]
+    state: Annotated[str, "the reassignment's state, such as running, done, failed, interrupted, cancelled or undone"]
     partitions: int
     title: str
 

@@ -55,11 +55,12 @@ class MovePartitions(NamedTuple):
 
 
 def handed_over(moves: MovePartitions) -> Operation:
-    """Return the operation for a command that exits once the moves have begun. Raises UsageError."""
+    """Return the operation for a command that exits once the moves have begun, and so elects no leader.
+    Raises UsageError."""
 
     def plan(snapshot: Snapshot) -> Plan:
         planned = moves.plan(snapshot)
-        return planned._replace(steps=with_wave_arguments(planned.steps, hands_over=True))
+        return planned._replace(steps=with_wave_arguments(planned.steps, hands_over=True, elects=False))
 
     moves.check()
     return SimpleOperation(moves.wants(), plan)

@@ -259,9 +259,11 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
             )
     if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
         hint = "run `logctl reassign throttle clear` once the brokers are running again"
-        raise OperationFailed(
+        error = OperationFailed(
             f"cannot remove the replication throttle of brokers that are down: {first_names(down)}", hint
         )
+        error.stopped_brokers = tuple(map(int, down))
+        raise error
 
 
 class WaveThrottle:

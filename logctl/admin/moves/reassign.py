@@ -70,7 +70,7 @@ class Reassign(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_hidden_replicas(self.goal.emptied if self.goal else (), snapshot)  # also if nothing else has to move
         found, report = self.scheduled(snapshot)
-        moves = found.plan(report["name"], elects=True)
+        moves = found.plan(report["name"])
         parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
         plan = merge_plans(report["name"], parts)
         if self.goal is not None:
@@ -134,7 +134,7 @@ class FillNode(NamedTuple):
                 notes=(f"broker {self.node_id} {state} of the cluster's replicas",),
                 warnings=(*missed, *capacities.warnings, *hidden_notes(snapshot), *foreign_throttle_warnings(snapshot)),
             )
-        plan = schedule(wanted, snapshot, self.pace).plan(title, elects=True)
+        plan = schedule(wanted, snapshot, self.pace).plan(title)
         warnings = (*plan.warnings, *missed, *capacities.warnings, *unevenness_warnings(planned.made_uneven))
         return plan._replace(warnings=warnings, summary=capacities.notes)
 

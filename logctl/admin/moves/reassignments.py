@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, State
+from logctl.admin.changes.snapshot import DISPLACED, IN_PROGRESS, ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.partitions.partitions import parse_place, partitions_now, place_text
 from logctl.client.admin.partitions import under_way
@@ -89,12 +89,14 @@ def observe_moves(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 def observe_replicas(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each partition ('orders:3') as {"brokers": [...]}, sorted: those that hold it, while it moves those of before.
-    A partition that does not move also has its "replicas" in their order."""
+    A partition that does not move also has its "replicas" in their order, and DISPLACED if its preferred leader is
+    in sync but does not lead."""
     places = [parse_place(name) for name in names]
     moving = under_way(session.cluster, places, session.deadline)
     found, failures = partitions_now(session.cluster, places, session.deadline)
     states: dict[str, State] = {
         place_text(place): {"brokers": sorted(one.replicas), "replicas": list(one.replicas)}
+        | ({DISPLACED: True} if {*one.replicas[:1]}.intersection(one.isr) - {one.leader} else {})
         for place, one in found.items()
     }
     for place, one in moving.items():

@@ -27,6 +27,7 @@ from logctl.admin.moves.outlook import disk_consequences, placement_consequences
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedTopicShare, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
+from logctl.admin.nodes.cordoned import cordon_sentence, cordoned_brokers
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import TopicPartition, by_topic
 
@@ -56,6 +57,7 @@ def report_of(
             *assessed_risks(schedule),
             *hidden_notes(schedule.snapshot),
             *_risks(schedule, planned),
+            *(_cordon_risks(schedule, goal) if planned else ()),
             *([offline_sentence(lost)] if (lost := goal.offline(schedule.snapshot)) else ()),
             *_uneven_topics(before.gaps, after.gaps, planned),
         ],
@@ -135,6 +137,12 @@ def _evened_topics(before: _GapsByTopic, after: _GapsByTopic) -> list[str]:
         f"--balance evens the replicas of {counted(len(names), 'topic')} ({first_names(names)}), "
         "also where brokers already have their shares; --pin TOPIC leaves a topic in place"
     ]
+
+
+def _cordon_risks(schedule: MoveSchedule, goal: MoveGoal) -> list[str]:
+    """Return a sentence on the brokers that the planner has left out only because of their cordon."""
+    brokers = cordoned_brokers(schedule.facts.log_dirs) - {*goal.drain, *goal.replace, *goal.excluded}
+    return [cordon_sentence(brokers)] if brokers and not goal.to_brokers else []
 
 
 def _uneven_topics(before: _GapsByTopic, after: _GapsByTopic, planned: BalancedReplicas | None) -> tuple[str, ...]:

@@ -95,8 +95,9 @@ class MoveSchedule(NamedTuple):
         rate = None if self.limits.adapts else self.limits.bytes_per_s
         return gates.closed_gates(targets, self.snapshot, rate, rolls_back=self.rolls_back)
 
-    def plan(self, title: str, *, elects: bool = False) -> Plan:
-        """Throttles that earlier runs have left go first."""
+    def plan(self, title: str, *, elects: bool = True) -> Plan:
+        """Return the plan of the waves, which first removes the throttles that earlier runs have left. `elects`: each
+        wave ends with the election of its preferred leaders."""
         changes = tuple(
             Change(held(move.place), {"brokers": sorted(move.before)}, {"brokers": sorted(move.after)})
             for move in sorted(self.moves)

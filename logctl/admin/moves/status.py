@@ -5,9 +5,10 @@ The cluster reports only the wave that is moving. Earlier and later waves are kn
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
+from logctl.admin.listings.wording import with_noun
 from logctl.admin.moves import move_listing
 from logctl.admin.moves.balance.waves import ReplicaMove, busiest_bytes
 from logctl.admin.moves.journalled import NamedReassignment, targets_of, unfinished_reassignments
@@ -16,6 +17,7 @@ from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.replica_paths import replica_paths
+from logctl.admin.moves.stopped_brokers import awaited_brokers
 from logctl.admin.moves.throttles import LOG_DIR_RATE, replication_throttles, throttle_settings
 from logctl.admin.partitions.partitions import partitions_now, place_text
 from logctl.client.admin.log_dirs import leader_sizes
@@ -84,6 +86,7 @@ class ReassignmentStatus:
             "throttled_topics": throttled,
             "interrupted_plan": self._interrupted_plan(cluster, deadline) if has_work else None,
             "moves": [move_listing.move_row(one) for one in seen.moves],
+            "advice": seen.stopped.advice or _start_advice(waiting, cluster.brokers),
         }
 
     def _is_moving(self, seen: RunningMoves) -> bool:
@@ -155,6 +158,12 @@ def _resting(
         else:
             differing.append(place_text(place))
     return arrived, waiting, differing
+
+
+def _start_advice(waiting: Sequence[ReplicaMove], running: Collection[int]) -> str | None:
+    """Return the advice for moves that have not begun, if they need a stopped broker."""
+    stopped = sorted({broker for move in waiting for broker in awaited_brokers(move, running)})
+    return f"start {with_noun('broker', stopped)}, which the remaining moves need" if stopped else None
 
 
 def _state(seen: RunningMoves, waiting: Sequence[object], differing: Sequence[object]) -> str:

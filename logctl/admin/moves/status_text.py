@@ -20,15 +20,18 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
     yield f"{item['name']}: {item['state']}, {progress_text(progress)}" if progress.total else "no partition is moving"
     if item["stuck"]:
         yield f"the reassignment is stuck: {item['stuck']}"
+    if advice := item.get("advice"):
+        yield advice
+    condition = "once the stopped brokers are running, " if advice else ""
     if plan_id := item.get("interrupted_plan"):
         yield (
             f"change {plan_id} was interrupted: the cluster finishes only the running moves, and removes no throttle; "
-            f"finish the change with `logctl audit resume {plan_id}`"
+            f"{condition}finish the change with `logctl audit resume {plan_id}`"
         )
     if item["state"] == "unfinished":
         plan = re.fullmatch(r"plan (\w+)", item["name"])
         command = f"run `logctl audit resume {plan[1]}`" if plan else "repeat `logctl reassign execute`"
-        resume = f"{command} if the reassignment was interrupted"
+        resume = f"{condition}{command} if the reassignment was interrupted"
         yield f"partition moves not started: {first_names(item['waiting'])}; {resume}"
     if item["differing"]:
         differing = first_names(item["differing"])

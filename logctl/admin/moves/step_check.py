@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
+from logctl.admin.changes.cordons import lifted_cordons
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.snapshot import Observe, SnapshotRequest
+from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.drain import drained_brokers, refuse_hidden_replicas
-from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, with_min_isr
+from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, facts_of, with_min_isr
 from logctl.admin.moves.gates import ClosedGate, cancel_gates, closed_gates, pass_gates
-from logctl.admin.moves.held import every_partition
+from logctl.admin.moves.held import every_partition, first_names
 from logctl.admin.moves.leftovers import CLAIMS
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.owned_throttles import SET_THROTTLES
 from logctl.admin.moves.reassignments import MOVES, targets_in
+from logctl.admin.nodes.cordoned import cordoned_brokers, lifting_advice
 from logctl.admin.partitions.partitions import parse_place, place_text
-from logctl.client.positions import by_topic
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.common.errors import OperationFailed
 
 _STARTING_BROKERS: Final = ("process.", "restart.", "service.", "machine.", "engine.", "program.")
 """The actions after which other brokers may be running."""
@@ -43,9 +46,46 @@ def check_moves(plan: Plan, session: Session, observe: Observe) -> Plan:
     snapshot = observe(SnapshotRequest(None, resources=resources, hidden=bool(drained)))
     refuse_hidden_replicas(drained, snapshot)
     snapshot = with_min_isr(snapshot, plan)
+    if undoes or plan.stored_in:
+        _refuse_stopped_targets(waves, snapshot, is_undo=bool(undoes))
     closed = closed_gates(waves, snapshot, rate, rolls_back=bool(undoes or steps[0].arguments.get("rolls_back")))
+    plan = plan._replace(warnings=(*plan.warnings, *_cordon_warnings(plan, waves, snapshot)))
     is_rollback = undoes and all(change.resource.kind != "move" for change in plan.changes)
     return _passed(plan, closed, _allowed(plan, steps[0]), f"reassign rollback {undoes}" if is_rollback else "")
+
+
+def _refuse_stopped_targets(
+    waves: Sequence[Mapping[TopicPartition, tuple[int, ...]]], snapshot: Snapshot, *, is_undo: bool
+) -> None:
+    """Raise OperationFailed if a stored plan would begin a move to a broker that has stopped since."""
+    wanted = {place: replicas for wave in waves for place, replicas in wave.items()}
+    blocked: dict[int, list[str]] = {}
+    for held in every_partition(snapshot):
+        stopped = {*wanted.get(held.place, ())}.difference(snapshot.brokers, held.settled)
+        if stopped.intersection(held.target):
+            return  # a running move waits for the broker, and `closed_gates` has the advice for that
+        for broker in stopped:
+            blocked.setdefault(broker, []).append(place_text(held.place))
+    for broker, names in sorted(blocked.items()):
+        other_way = "" if is_undo else "; or repeat the original command, to plan for the running brokers"
+        raise OperationFailed(
+            f"broker {broker} is not running, so {first_names(names)} cannot be moved {'back ' * is_undo}to it",
+            f"start broker {broker}, then repeat this command{other_way}",
+        )
+
+
+def _cordon_warnings(
+    plan: Plan, waves: Sequence[Mapping[TopicPartition, tuple[int, ...]]], snapshot: Snapshot
+) -> Iterator[str]:
+    """Yield a warning for each broker that gets new replicas although it stays cordoned."""
+    present = {held.place: held.partition.replicas for held in every_partition(snapshot)}
+    added = {
+        broker for wave in waves for place in wave for broker in wave[place] if broker not in present.get(place, ())
+    }
+    lifted = {broker.name for broker in lifted_cordons(plan)}
+    for broker in sorted(added & cordoned_brokers(facts_of(snapshot).log_dirs)):
+        if str(broker) not in lifted:
+            yield f"broker {broker} is cordoned, and Apache Kafka refuses moves to it; {lifting_advice(broker)}"
 
 
 def check_cancellations(plan: Plan, session: Session, observe: Observe) -> Plan:

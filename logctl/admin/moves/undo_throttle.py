@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from logctl.admin.changes.cordons import lifted_cordons
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
@@ -15,10 +16,13 @@ from logctl.client.admin.configs import Entity
 
 
 def completed_undo(plan: Plan, session: Session) -> Plan:
-    """Return an undo with its throttle, and without the gates that the undone plan allowed; any other plan as it is."""
+    """Return an undo that has its throttle, lifts a cordon first and elects the preferred leaders, without the gates
+    that the undone plan allowed; any other plan as it is."""
     if not plan.undoes:
         return plan
-    plan = plan._replace(steps=with_wave_arguments(plan.steps, undoes=plan.undoes, allowed=[]))
+    lifted = lifted_cordons(plan)
+    steps = sorted(plan.steps, key=lambda step: lifted.isdisjoint(step.about))
+    plan = plan._replace(steps=with_wave_arguments(steps, undoes=plan.undoes, allowed=[], elects=True))
     if all(step.action != SET_THROTTLES for step in plan.steps):
         return with_default_throttle(plan, session)
     settings = unclaimed_settings(observe(session, SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))))

@@ -25,7 +25,7 @@ from typing import Final
 from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.effect import Effect, StepContext
-from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction
+from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction, StepStalled
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
@@ -41,7 +41,9 @@ from logctl.admin.moves.grid import copied_share
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle, apply_edits
 from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, targets_in
+from logctl.admin.moves.stopped_brokers import StoppedBrokers
 from logctl.admin.moves.throttle_changes import was_cleared_since
+from logctl.admin.nodes.cordoned import explain_placement
 from logctl.admin.partitions.elections import elect
 from logctl.admin.partitions.partitions import partitions_now, place_text
 from logctl.client.admin.log_dirs import leader_sizes
@@ -160,6 +162,7 @@ class _WaveRun:
         while not patience.expired and any(map(_is_cordon_refusal, self._outcomes.values())):
             backoff.pause(patience)
             self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
+        explain_placement(self._outcomes.values(), self._cluster, self._deadline)
         self._open = {place for place, error in self._outcomes.items() if error is None}
         for place, error in self._outcomes.items():
             if error is not None and error.kafka_name == "UNKNOWN_TOPIC_OR_PARTITION":
@@ -167,12 +170,12 @@ class _WaveRun:
 
     def _wait(self) -> Iterator[Event]:
         monitor, backoff, total = MoveMonitor(), Backoff(), len(self._open)
-        last = Progressed("partition", 0, total)
+        last, stopped = Progressed("partition", 0, total), StoppedBrokers()
         yield last
         while self._open:
             backoff.pause(self._deadline)
             if self._deadline.expired:
-                raise self._no_progress(last.stuck)
+                raise self._no_progress(last.stuck, stopped)
             try:
                 seen = monitor.look(self._cluster, self._deadline, self._open)
                 self._settle(self._open - {one.rest.place for one in seen.moves})
@@ -188,7 +191,7 @@ class _WaveRun:
                 self._report_operator_rate(rate)
             elif not self._is_cleared:
                 self._adjust(seen)
-            last = progress
+            last, stopped = progress, seen.stopped
             yield progress
 
     def _keep_throttle(self) -> Iterator[Event]:
@@ -221,12 +224,15 @@ class _WaveRun:
             "and restores the earlier throttle settings when it ends"
         )
 
-    def _no_progress(self, stuck: str) -> DeadlineExceeded:
+    def _no_progress(self, stuck: str, stopped: StoppedBrokers) -> StepStalled:
         left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
-        return DeadlineExceeded(
+        error = StepStalled(
             f"the reassignment made no progress for {self._deadline.timeout_s:g} s, {left}",
-            "the reassignment continues: follow it with `logctl reassign status`, or run `logctl reassign cancel`",
+            stopped.advice
+            or "the reassignment continues: follow it with `logctl reassign status`, or run `logctl reassign cancel`",
         )
+        error.stopped_brokers = stopped.brokers
+        return error
 
     def _progress(self, seen: RunningMoves, total: int) -> Progressed:
         left = seen.left_with(*self._arguments.get("later", (0, 0)))

@@ -23,7 +23,7 @@ class ListedBuild(TypedDict):
     modified: Annotated[bool | None, "whether the source differed from the commit; null: unknown, as in a checkout"]
 
 
-class ListedNode(TypedDict):
+class NodeFacts(TypedDict):
     name: Annotated[str, "'node-1'"]
     id: int
     host: Annotated[str | None, "the node's host name or IP address; null: not reported"]
@@ -37,6 +37,10 @@ class ListedNode(TypedDict):
     size_bytes: Annotated[int | None, "disk space used by the node's replicas; null: not reported"]
     release: Annotated[str | None, "the newest metadata.version that the node supports, such as 4.4-IV2"]
     build: Annotated[ListedBuild | None, "the build of logctl that the node runs; null: not reported"]
+
+
+class ListedNode(NodeFacts):
+    cordoned: Annotated[bool | None, "whether the broker is closed to new replicas; null: not reported"]
 
 
 class CertificateFacts(TypedDict):
@@ -67,7 +71,7 @@ class Level(TypedDict):
     highest: int
 
 
-class DescribedNode(ListedNode):
+class DescribedNode(NodeFacts):
     quorum_lag_records: Annotated[int | None, "the node's lag in metadata records; null: not reported"]
     quorum_lag_ms: int | None
     uptime_ms: Annotated[int | None, "time since the node's start; null: not reported"]
@@ -105,6 +109,7 @@ LISTED = Listing(
         size("SIZE", "size_bytes"),
         plain("RELEASE", "release", spare=DETAIL),
         *_BUILD_COLUMNS,
+        plain("CORDONED", "cordoned", spare=USEFUL),
     ),
     also=OfCluster,
 )
@@ -147,6 +152,10 @@ DESCRIBED = Listing(
 
 
 def node_row(node: ClusterNode) -> ListedNode:
+    return {**_node_facts(node), "cordoned": node.cordoned}
+
+
+def _node_facts(node: ClusterNode) -> NodeFacts:
     return {
         "name": f"node-{node.node_id}",
         "id": node.node_id,
@@ -174,7 +183,7 @@ def listed_build(node: NodeBuild) -> ListedBuild:
 def described(node: ClusterNode) -> DescribedNode:
     features = node.features
     return {
-        **node_row(node),
+        **_node_facts(node),
         "quorum_lag_records": node.quorum.behind_records if node.quorum else None,
         "quorum_lag_ms": node.quorum.behind_ms if node.quorum else None,
         "uptime_ms": node.build.uptime_ms if node.build else None,

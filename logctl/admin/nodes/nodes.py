@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.changes.snapshot import ObservedStates, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.cluster_view import ClusterView, look
+from logctl.admin.nodes.cordoned import cordoned_brokers
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
 from logctl.client.admin.builds import NodeBuild
 from logctl.client.admin.cluster import fenced_brokers
@@ -53,6 +54,11 @@ class ClusterNode(NamedTuple):
         if self.log_dirs is None or (self.replicas and not any(log_dir.replicas for log_dir in self.log_dirs)):
             return None
         return sum(log_dir.size_bytes for log_dir in self.log_dirs)
+
+    @property
+    def cordoned(self) -> bool | None:
+        """Whether the broker is closed to new replicas; None if it reports no log directories."""
+        return bool(cordoned_brokers(self.log_dirs)) if self.log_dirs else None
 
     @property
     def release(self) -> str | None:

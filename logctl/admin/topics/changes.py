@@ -18,6 +18,7 @@ from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.wording import counted
+from logctl.admin.nodes.cordoned import explain_placement
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.admin.topics import (
     PENDING_HINT,
@@ -201,6 +202,7 @@ def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outc
     error = result if isinstance(result, LogctlError) else None
     if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
         error.hint = PENDING_HINT
+    explain_placement([error], session.cluster, session.deadline)
     return {Resource("topic", name): error}
 
 

@@ -12,6 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
+from logctl.admin.nodes.cordoned import explain_placement
 from logctl.admin.topics.changes import TopicArguments
 from logctl.client.admin.topics import (
     create_partitions,
@@ -133,6 +134,7 @@ def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: boo
     name, assignment = arguments["name"], arguments["assignment"]
     totals = {name: arguments["total"]}
     failures = create_partitions(session.cluster, totals, session.deadline, assignment=assignment, validate_only=dry)
+    explain_placement(failures.values(), session.cluster, session.deadline)
     return {Resource("topic", name): failures.get(name)}
 
 

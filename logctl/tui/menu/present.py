@@ -171,7 +171,7 @@ def _broker(name: str, store: ReadingStore) -> SubjectState:
     if broker is None:
         return SubjectState((), {"name": f"node-{name}", "id": int(name)}, {})
     size = broker["size_bytes"] is not None and f"holds {size_text(broker['size_bytes'])}"
-    is_running = broker["state"] == "running" and not store.is_stale(HEALTH)
+    is_running = broker["state"] in ("running", "cordoned") and not store.is_stale(HEALTH)
     stopped_only = PresentValue("the broker is running", applies=False) if is_running else _joined(broker["state"])
     values = {
         "brokers.partitions": _joined(f"leads {counted(broker['leaders'], 'partition')}"),

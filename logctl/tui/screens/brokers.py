@@ -72,6 +72,7 @@ def _load(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _volumes(session: Session, visible: Sequence[str]) -> ReadItems:
     """Free space of the volumes, without the replicas: a small answer."""
+    from logctl.admin.nodes.cordoned import cordoned_brokers
     from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, topics={})
@@ -84,6 +85,7 @@ def _volumes(session: Session, visible: Sequence[str]) -> ReadItems:
             "usable_bytes": min((one.usable_bytes for one in dirs if one.usable_bytes is not None), default=None),
             "used_share": max((one.used_share for one in dirs if one.used_share is not None), default=None),
             "failed_log_dirs": [one.path for one in dirs if one.failure is not None],
+            "cordoned": bool(cordoned_brokers(dirs)),
         }
         for broker, dirs in free.items()
     ]
@@ -141,7 +143,7 @@ def _skew_column(title: str, skew: Callable[[Item], float | None], spare: int) -
 
 
 def broker_state_column() -> TableColumn:
-    roles = {"running": GOOD, "behind": WARNING, "unknown": WARNING}
+    roles = {"running": GOOD, "behind": WARNING, "unknown": WARNING, "cordoned": WARNING}
     return listed(plain("STATE", "state", spare=ESSENTIAL), lambda item: roles.get(item["state"], ALERT))
 
 
@@ -199,7 +201,7 @@ ELECT: Final = changes(
 
 
 def broker_remedies(broker: Item) -> Sequence[Action]:
-    return (BALANCE, ELECT) if broker["state"] in ("running", "behind") else (START,)
+    return (BALANCE, ELECT) if broker["state"] in ("running", "behind", "cordoned") else (START,)
 
 
 def _node(**more: Any) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
@@ -248,6 +250,11 @@ class Brokers(ResourceView):
         found = list(self.store.items(BROKERS.name))
         if self.store.is_stale(BROKERS):
             found = [{**item, "state": "unknown", "controller": None} for item in found]
+        cordoned = {volume["name"] for volume in self.store.items(VOLUMES.name) if volume.get("cordoned")}
+        found = [
+            {**item, "state": "cordoned"} if item["state"] == "running" and item["name"] in cordoned else item
+            for item in found
+        ]
         there = {item["name"] for item in found}
         missing = [one for one in self.store.items(LOAD.name) if one["name"] not in there] if found else []
         return [*found, *(_missing(one) for one in missing)]
@@ -337,7 +344,7 @@ class Brokers(ResourceView):
 
     def faulty(self, item: Item) -> bool:
         volume = self.store.item(VOLUMES.name, item["name"])
-        return item["state"] != "running" or bool(volume and _volume_style(volume))
+        return item["state"] not in ("running", "cordoned") or bool(volume and _volume_style(volume))
 
     def command(self) -> str:
         return "logctl node list"

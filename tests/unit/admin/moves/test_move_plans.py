@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from support.fakes.move_snapshots import gated
@@ -25,6 +26,7 @@ from logctl.admin.moves.report import report_of
 from logctl.admin.moves.schedule import schedule
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS
 from logctl.admin.moves.throttles import RATES, REPLICAS
+from logctl.admin.runner import resolved
 from logctl.client.admin.configs import Config, Entity
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.connection.client import parse_addresses
@@ -46,9 +48,9 @@ def snapshot(moving: dict[str, Any] | None = None) -> Snapshot:
 
 def test_each_broker_leads_as_many_of_the_partitions() -> None:
     [step] = MovePartitions({"a": None}, (3, 1)).plan(snapshot()).steps
-    assert step.arguments == {"partitions": [["a", 0, [3, 1]], ["a", 1, [1, 3]]]}
+    assert step.arguments == {"partitions": [["a", 0, [3, 1]], ["a", 1, [1, 3]]], "elects": True}
     assert step.undo is not None
-    assert step.undo.arguments == {"partitions": [["a", 0, [1, 2]], ["a", 1, [2, 1]]]}
+    assert step.undo.arguments == {"partitions": [["a", 0, [1, 2]], ["a", 1, [2, 1]]], "elects": True}
 
 
 def test_a_throttle_is_set_before_the_first_lot_and_removed_after_the_last() -> None:
@@ -80,7 +82,7 @@ def test_what_does_not_exist_is_refused(places: Any, brokers: tuple[int, ...], m
 def test_a_file_of_kafka_reassign_partitions_is_read() -> None:
     text = '{"version": 1, "partitions": [{"topic": "a", "partition": 0, "replicas": [3, 2], "log_dirs": ["any"]}]}'
     plan = MovePartitions({}, listed=read_targets(text, "moves.json")).plan(snapshot())
-    assert plan.steps[0].arguments == {"partitions": [["a", 0, [3, 2]]]}
+    assert plan.steps[0].arguments == {"partitions": [["a", 0, [3, 2]]], "elects": True}
     with pytest.raises(UsageError, match=r"moves.json, partitions\[0\]: `replicas` is missing"):
         read_targets('{"partitions": [{"topic": "a", "partition": 0}]}', "moves.json")
 
@@ -274,7 +276,9 @@ UNTHROTTLED_IN_FC9C3C0 = TWINS[:-1]
 def planned(command, seen, **arguments):
     cordon = Config("cordoned.log.dirs", "*", "broker", True, False, False, "list", "", ())
     seen = seen._replace(settings={Entity("broker", "2"): (cordon,)})
-    return gated(find(*command.split()).operation(arguments).plan(seen), seen)
+    session = Mock()
+    session.cluster.refresh.return_value = seen
+    return gated(resolved(find(*command.split()).operation(arguments), session).plan(seen), seen)
 
 
 @pytest.mark.parametrize(("command", "arguments"), TWINS)

@@ -148,7 +148,8 @@ def test_the_step_waits_for_the_replica_and_reports_progress(cluster: tuple[Clus
 def test_a_move_without_progress_times_out_and_goes_on_in_the_cluster(cluster: tuple[Cluster, Moving]) -> None:
     with pytest.raises(DeadlineExceeded, match="with 1 partition left to move") as late:
         ended(begun(cluster[0], Deadline(0.5)), lambda event: None)
-    assert "the reassignment continues" in late.value.hint
+    assert late.value.hint.startswith("start broker 2, and the cluster continues the reassignment")
+    assert late.value.hint.endswith("`logctl reassign cancel a:0`")
 
 
 def test_progress_renews_the_deadline() -> None:

@@ -235,10 +235,10 @@ def test_a_new_leader_must_be_in_sync_and_stay(seen):
         TransferLeader({"a": None}, 2).plan(seen)
 
 
-def test_only_open_directories_give_room_and_the_largest_replica_gives_the_size():
+def test_only_usable_directories_give_room_and_the_largest_replica_gives_the_size():
     log_dirs = [disk(1, 50, sizes=[3]), disk(2, cordoned=True, sizes=[9]), disk(3, failure=OperationFailed("offline"))]
     log_dirs += [disk(4, 900, cordoned=True), disk(4, sizes=[5]), disk(4, total_bytes=2000)]
-    assert facts.room_bytes(log_dirs) == {1: -50, 4: 700}
+    assert facts.room_bytes(log_dirs) == {1: -50, 2: 400, 4: 700}  # the cordon of a whole broker may be lifted
     assert (facts.MoveFacts(log_dirs).closed_brokers, facts._sizes(log_dirs)) == ({2, 3}, {A0: 9})
 
 
