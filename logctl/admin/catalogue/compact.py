@@ -158,12 +158,18 @@ def erase_key(
 ) -> Unresolved:
     """Erase the values of a key from every replica of a compacted topic. This is the step of the playbook erase-key."""
     from logctl.admin.compaction.erase_key import EraseKey
+    from logctl.admin.topics.service_topics import is_service_state
     from logctl.security.secret_sources import is_reference, resolve_nonempty
     from logctl.security.secrets import Secret
 
     def refuse(*_: object) -> NoReturn:
         raise UsageError("the key must come from env:NAME or file:PATH, so that no history or journal keeps it")
 
+    if topic.startswith("__") or is_service_state(topic):
+        raise UsageError(
+            f"topic {topic} holds the state of the brokers or of a service, which a tombstone would damage",
+            "delete the group, schema or other resource with its own command",
+        )
     given: object = key
     if not isinstance(given, Secret):
         given = resolve_nonempty(key, "the key", refuse) if is_reference(key) else refuse()

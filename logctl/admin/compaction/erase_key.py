@@ -84,13 +84,6 @@ class EraseKey(NamedTuple):
 
 def refuse_topic(topic: str, settings: Mapping[str, str]) -> None:
     """Raise OperationFailed for a compacted topic from which a tombstone and a compaction do not erase a key now."""
-    from logctl.admin.topics.service_topics import is_service_state
-
-    if topic.startswith("__") or is_service_state(topic):
-        raise OperationFailed(
-            f"topic {topic} holds the state of the brokers or of a service, which a tombstone would damage",
-            "delete the group, schema or other resource with its own command",
-        )
     if "true" in (settings.get("remote.storage.enable"), settings.get("confluent.tier.enable")):
         raise OperationFailed(
             f"topic {topic} uses tiered storage, whose segments cannot be checked for the key",

@@ -7,6 +7,7 @@ import pytest
 from support.fakes.fixed_results import fix_results, offline_session
 
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.registry import find
 from logctl.admin.compaction import compaction, erase_key, erasure, key_search
 from logctl.admin.compaction.erase_key import EraseKey
 from logctl.admin.compaction.erasure_report import broker_traces
@@ -116,11 +117,17 @@ def test_the_last_step_fails_for_a_follower_with_a_value_or_without_an_answer(mo
 
 @pytest.mark.parametrize(
     ("topic", "settings"),
-    [("__consumer_offsets", {}), ("t", {"remote.storage.enable": "true"}), ("t", {"min.compaction.lag.ms": "1"})],
+    [("t", {"remote.storage.enable": "true"}), ("t", {"min.compaction.lag.ms": "1"})],
 )
 def test_a_topic_that_would_keep_the_values_is_refused(topic, settings):
     with pytest.raises(OperationFailed):
         erase_key.refuse_topic(topic, settings)
+
+
+@pytest.mark.parametrize("arguments", [{"topic": "__consumer_offsets"}, {"topic": "_schemas"}, {"key": "customer"}])
+def test_an_internal_topic_and_a_key_on_the_command_line_are_refused(arguments):
+    with pytest.raises(UsageError):
+        find("compact", "erase-key").operation({"topic": "t", "key": KEY} | arguments)
 
 
 def test_a_key_has_a_format_and_is_not_quoted_in_errors():

@@ -87,3 +87,20 @@ def test_a_key_is_erased_only_when_the_stopped_and_the_slow_follower_are_repaire
     kept += cluster.data.glob("node-1/*logctl*/*.log")
     assert any(b"erase a key from topic" in path.read_bytes() for path in kept)
     assert not [path for path in kept for form in (KEY, KEY.encode().hex()) if form.encode() in path.read_bytes()]
+
+
+@pytest.mark.clusters("apache")
+def test_without_the_right_to_write_markers_a_trigger_warns_and_an_erasure_is_refused(new_untidy, tmp_path):
+    cluster = new_untidy(nodes=1, filled=False)
+    cluster.create_topic("profiles", [(1,)], COMPACTED)
+    cluster.write("profiles", [(0, KEY, VALUE)])
+    cluster.add_user("clerk", "all topic profiles")
+    login = (cluster.data / "tls" / "admin.properties").read_text().replace('username="admin"', 'username="clerk"')
+    (file := tmp_path / "clerk.properties").write_text(login)
+    file.chmod(0o600)
+    as_clerk, preview = ("--command-config", file), ("compact", "trigger", "profiles", "--dry-run")
+    assert "--no-close-segments" in cluster.run(*preview).out
+    assert "segments stay uncompacted" in cluster.run(*preview, *as_clerk).err
+    assert "transactional ids" in cluster.run(*preview, "--close-segments", *as_clerk, code=8).err
+    assert "transactional ids" in erase(cluster, "profiles", *as_clerk, code=1).err
+    assert len(cluster.records("profiles")) == 1
