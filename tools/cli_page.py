@@ -297,12 +297,12 @@ def commands() -> list[Command]:
 
 
 def replaced_commands() -> list[Command]:
-    """The hidden commands that are kept for existing scripts, with options and output of their own."""
+    """The hidden commands, which are kept for existing scripts or serve a playbook, with options and output of their own."""
     return [
         Command(_shown(noun, verb), command)
         for noun, group in whole_app().commands.items()
         for verb, command in getattr(group, "commands", {}).items()
-        if "kept for existing scripts" in (command.help or "")
+        if "This command is not listed" in (command.help or "")
     ]
 
 

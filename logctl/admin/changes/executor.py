@@ -33,6 +33,7 @@ from typing import Any, Final
 from logctl.admin.changes.action import AnyAction, action_facts
 from logctl.admin.changes.aims import check_aims, contested
 from logctl.admin.changes.consequence import NOT_VALIDATED, Consequence, warning
+from logctl.admin.changes.cordons import skipped_cordon_warning, stopped_cordons, without_cordons
 from logctl.admin.changes.events import (
     ChangeIgnored,
     Event,
@@ -47,6 +48,7 @@ from logctl.admin.changes.events import (
     Remains,
     RunningAction,
     StepLeftOut,
+    StepStalled,
     StepStarted,
     Unwritten,
     Verified,
@@ -402,6 +404,7 @@ class _Run:
         except DeadlineExceeded as lost:
             self._doubt = lost
             self._doubtful.update(resources)
+            self._halt = lost if isinstance(lost, StepStalled) else self._halt
             self._write(self._recorder.lost, number, lost)
             return
         except LogctlError as refused:
@@ -432,6 +435,10 @@ class _Run:
     # -- verification ------------------------------------------------------------------------------------------------
 
     def _verify(self) -> Iterator[Event]:
+        with suppress(Unreachable, DeadlineExceeded):  # the verification reports a cluster that does not answer
+            stopped = stopped_cordons(self._plan, self._session)
+            self._plan = without_cordons(self._plan, stopped)
+            yield from (Remains(warning("cordon-skipped", skipped_cordon_warning(broker))) for broker in stopped)
         settled = self._left.settled.union(self._failed)
         expected = [change for change in self._plan.changes if change.resource not in settled]
         total = len(expected)
@@ -497,6 +504,8 @@ class _Run:
     # -- the end -----------------------------------------------------------------------------------------------------
 
     def _raise_failures(self) -> None:
+        if isinstance(self._halt, StepStalled):
+            raise self._halt
         failed = self._failed
         changes = len({change.resource for change in self._plan.changes}.union(failed))
         if not failed:

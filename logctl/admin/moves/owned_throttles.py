@@ -138,7 +138,7 @@ def claim_of(
         if Entity(kind, name) not in before:
             raise OperationFailed(
                 f"the replication throttles of {kind} {name} cannot be read",
-                _RIGHT_HINT,
+                f"if a broker has just stopped, repeat the command; otherwise {_RIGHT_HINT}",
             )
         return {setting: before[Entity(kind, name)][setting] for setting in settings}
 

@@ -27,7 +27,7 @@ from logctl.admin.moves.outlook import disk_consequences, placement_consequences
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedTopicShare, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
-from logctl.admin.nodes.cordoned import cordon_sentence, cordoned_brokers
+from logctl.admin.partitions.cordoned import cordon_sentence, cordoned_brokers
 from logctl.admin.partitions.partitions import place_text
 from logctl.client.positions import TopicPartition, by_topic
 

@@ -18,7 +18,7 @@ from logctl.admin.moves.leftovers import CLAIMS
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.owned_throttles import SET_THROTTLES
 from logctl.admin.moves.reassignments import MOVES, targets_in
-from logctl.admin.nodes.cordoned import cordoned_brokers, lifting_advice
+from logctl.admin.partitions.cordoned import cordoned_brokers, lifting_advice
 from logctl.admin.partitions.partitions import parse_place, place_text
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import OperationFailed

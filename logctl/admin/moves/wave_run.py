@@ -43,7 +43,7 @@ from logctl.admin.moves.owned_throttles import WaveThrottle, apply_edits
 from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, targets_in
 from logctl.admin.moves.stopped_brokers import StoppedBrokers
 from logctl.admin.moves.throttle_changes import was_cleared_since
-from logctl.admin.nodes.cordoned import explain_placement
+from logctl.admin.partitions.cordoned import explain_placement
 from logctl.admin.partitions.elections import elect
 from logctl.admin.partitions.partitions import partitions_now, place_text
 from logctl.client.admin.log_dirs import leader_sizes

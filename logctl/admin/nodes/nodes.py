@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.changes.snapshot import ObservedStates, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.cluster_view import ClusterView, look
-from logctl.admin.nodes.cordoned import cordoned_brokers
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
+from logctl.admin.partitions.cordoned import cordoned_brokers
 from logctl.client.admin.builds import NodeBuild
 from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.log_dirs import BrokerLogDir

@@ -18,7 +18,7 @@ from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS
 from logctl.admin.listings.wording import counted
-from logctl.admin.nodes.cordoned import explain_placement
+from logctl.admin.partitions.cordoned import explain_placement
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.admin.topics import (
     PENDING_HINT,
@@ -29,6 +29,7 @@ from logctl.client.admin.topics import (
     pending_deletions,
 )
 from logctl.client.deadline import Deadline, wait_until
+from logctl.client.description import refuse_broken_api
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AlreadyExists, Declined, LogctlError, StalePlan, UsageError
@@ -291,6 +292,7 @@ def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict
         if declined := deletion_refusal(cluster, deadline):
             return {Resource("topic", name): declined}
     if dry:
+        refuse_broken_api(cluster, "DeleteTopics", deadline)
         return {}
     topic_id = planned_topic_id(cluster, name, arguments.get("id"))
     offline = _offline_holders(cluster, name, deadline) if cluster.uses_zookeeper else []

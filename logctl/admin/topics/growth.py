@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import counted
-from logctl.admin.nodes.cordoned import explain_placement
+from logctl.admin.partitions.cordoned import explain_placement
 from logctl.admin.topics.changes import TopicArguments
 from logctl.client.admin.topics import (
     create_partitions,

@@ -147,7 +147,7 @@ def _describe(
     command.__name__ = entry.verb.replace("-", "_")
     paragraphs = [entry.details]
     if entry.replaced_by:
-        paragraphs.append(f"This command is kept for existing scripts. Use `logctl {entry.replaced_by}` instead.")
+        paragraphs.append(f"This command is not listed. Use `logctl {entry.replaced_by}` instead.")
     title = "Examples" if len(examples) > 1 else "Example"
     paragraphs.append(f"\b\n{title}:\n" + "".join(f"  {line}\n" for line in examples))
     command.__doc__ = "\n\n".join(paragraphs)

@@ -72,7 +72,7 @@ def _load(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _volumes(session: Session, visible: Sequence[str]) -> ReadItems:
     """Free space of the volumes, without the replicas: a small answer."""
-    from logctl.admin.nodes.cordoned import cordoned_brokers
+    from logctl.admin.partitions.cordoned import cordoned_brokers
     from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, topics={})

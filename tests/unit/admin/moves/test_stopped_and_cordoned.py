@@ -14,7 +14,7 @@ from logctl.admin.moves.balance.waves import ReplicaMove
 from logctl.admin.moves.facts import room_bytes
 from logctl.admin.moves.journalled import listed_state
 from logctl.admin.moves.stopped_brokers import stopped_brokers
-from logctl.admin.nodes.cordoned import cordoned_brokers
+from logctl.admin.partitions.cordoned import cordoned_brokers
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.log_dirs import BrokerLogDir
 

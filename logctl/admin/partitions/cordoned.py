@@ -1,4 +1,4 @@
-"""Which brokers are cordoned as a whole, and the words for that."""
+"""Finds the brokers that get no new replicas because of a cordon, and names them in a refused placement."""
 
 from __future__ import annotations
 
