@@ -297,7 +297,7 @@ def commands() -> list[Command]:
 
 
 def replaced_commands() -> list[Command]:
-    """The hidden commands, which are kept for existing scripts or serve a playbook, with options and output of their own."""
+    """Return the hidden commands that have options of their own: for existing scripts, or for a playbook."""
     return [
         Command(_shown(noun, verb), command)
         for noun, group in whole_app().commands.items()
