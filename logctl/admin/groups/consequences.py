@@ -19,6 +19,7 @@ from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.partitions.partitions import place_text
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
@@ -67,7 +68,7 @@ def new_offset_consequences(
         return
     observed = observe_groups(session, tuple(shown))
     before = {group: positions(observed.states.get(group)) for group in shown}
-    logs, doubtful = _logs(session, {partition for group in shown for partition in (*before[group], *wanted[group])})
+    logs, doubtful = logs_of(session, {partition for group in shown for partition in (*before[group], *wanted[group])})
     memberless = [group for group in shown if before[group] and not (observed.states.get(group) or {}).get("members")]
     yield from _still_committing(session, memberless)
     for group in shown:
@@ -82,6 +83,7 @@ def new_offset_consequences(
             yield _moved(
                 session, group, old, moved, logs, is_whole=by_topic(doubtful).keys().isdisjoint(by_topic({*old, *new}))
             )
+            yield from _before_log_start(group, moved, logs)
         if lost := {at: old[at] for at, offset in new.items() if offset is None and at in old and at in logs}:
             yield _lost(group, lost, logs, observed.states.get(group))
     if rest:
@@ -102,7 +104,7 @@ def _still_committing(session: Session, groups: Collection[str]) -> Iterator[Con
         )
 
 
-def _logs(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Logs, set[TopicPartition]]:
+def logs_of(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Logs, set[TopicPartition]]:
     """Return the offsets of all partitions of these partitions' topics, and those that did not report offsets."""
     topics = session.cluster.refresh(session.deadline, sorted(by_topic(partitions))).topics
     existing = {(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions}
@@ -158,6 +160,17 @@ def _moved(
         "offsets-moved", message, group=group, skipped=skipped, repeated=repeated, lag_before=lag_before,
         lag_after=lag_after,
     )  # fmt: skip
+
+
+def _before_log_start(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs) -> Iterator[Consequence]:
+    """Yield a warning if a new offset lies before the first record of its partition."""
+    if places := [place_text(at) for at, offset in offsets.items() if offset < logs[at].first]:
+        message = (
+            f"the new offsets of group {group} lie before the log start in {join_names(places)}, so a consumer with "
+            "auto.offset.reset=latest skips all records there"
+        )
+        advice = "to read the remaining records, reset those partitions with `logctl group reset --to-earliest`"
+        yield warning("offsets-expired", message, advice, group=group, partitions=places)
 
 
 def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs, state: State) -> Consequence:

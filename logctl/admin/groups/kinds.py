@@ -5,6 +5,7 @@ from typing import Final
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.groups.changes import delete, observe_groups, set_offsets
 from logctl.admin.groups.consequences import offset_consequences, removed_member_consequences
+from logctl.admin.groups.log_starts import with_readable_offsets
 from logctl.admin.groups.members import observe_members, remove
 from logctl.admin.groups.overwritten import check_offsets, refuse_late_undo
 
@@ -13,6 +14,7 @@ GROUP_KIND: Final = ResourceKind(
     actions=(set_offsets, delete),
     observe=observe_groups,
     consequences=(offset_consequences,),
+    check_new_plan=with_readable_offsets,
     check_aim=check_offsets,
     check_undo=refuse_late_undo,
     shown_by="group describe",

@@ -33,6 +33,20 @@ def test_an_undo_is_refused_after_a_later_commit(logctl):
     assert logctl.writes == []
 
 
+@pytest.mark.parametrize("change", ["group reset @ --all-topics --to-latest -y", "group delete @ -y"])
+def test_an_undo_resumes_at_the_log_start_if_the_earlier_records_are_deleted(logctl, change):
+    logctl(change)
+    plan_id = logctl.plan_id
+    logctl("topic trim @:0 --before-offset 3 -y")
+    assert "at 3 instead of 1" in logctl(f"audit undo {plan_id} -y").err
+    assert logctl.offsets()[0] == 3
+
+
+def test_a_copy_of_expired_offsets_warns(logctl):
+    logctl("topic trim @:0 --before-offset 3 -y")
+    assert "offsets-expired" in logctl.consequences("group clone-offsets @ @-copy")
+
+
 def test_a_group_with_a_member_is_changed_only_by_removing_the_member(logctl):
     settings = {"group.id": logctl.topic, "client.id": "till", "enable.auto.commit": False, "logger": SILENCE}
     with closing(Consumer({"bootstrap.servers": logctl.bootstrap, **settings})) as consumer:

@@ -391,13 +391,14 @@ def test_a_preview_counts_only_stored_records_and_warns_of_a_committing_client(m
         monkeypatch,
         consequences,
         observe_groups=ObservedStates({"g": group(5, 30)}, {}),
-        _logs=(dict.fromkeys((T0, T1), consequences._Log(10, 50)), silent),
+        logs_of=(dict.fromkeys((T0, T1), consequences._Log(10, 50)), silent),
         still_committing={"g": Mock(active_ms=0, interval_s=5)},
     )
     monkeypatch.setattr(
         consequences, "records_between", lambda _, spans, __: sum(max(0, end - start) for _, start, end in spans)
     )
-    committing, found = consequences.new_offset_consequences(offline_session(), {"g": new})
+    committing, found, *others = consequences.new_offset_consequences(offline_session(), {"g": new})
+    assert [other.kind for other in others] == ["offsets-expired"] * (new == {T1: 0})
     assert (committing.severity.name, committing.fields["interval_s"], calls.still_committing.call_args.args[1]) == (
         "WARNING",
         5,
