@@ -16,6 +16,7 @@ from logctl.admin.acls.explanations import AccessCase, acl_command, explain
 from logctl.admin.acls.kept_access import ROWS_SHOWN, left_open, overruled, planned_rules, requested_transition
 from logctl.admin.acls.principals import unknown_users
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
+from logctl.admin.acls.stranded import stranded_topics
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
@@ -56,6 +57,7 @@ def acl_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from _own_losses(own, operator, settings)
     yield from access_rows(changes, topics, limit, warns_of_hypotheses=not plan.state_files)
     yield from _kept_access(plan, present, settings, operator)
+    yield from stranded_topics(transition)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
     yield from _unknown_resources(plan, session, transition.added, topics)
