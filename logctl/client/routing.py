@@ -545,7 +545,10 @@ _KINDS: Final[dict[str, type[LogctlError]]] = {
 def refusal(subject: str, code: int, message: str | None = None, hint: str = "", *, name: str = "") -> LogctlError:
     """Return the error for a broker's code: `subject: NAME: sentence`. `name`: of the topic or group in `subject`."""
     info = errors.describe(code)
-    sentence = f"{subject}: {info.name}: {message or info.meaning}"
+    is_request_dump = code == errors.CLUSTER_AUTHORIZATION_FAILED and (message or "").startswith("Request Request(")
+    sentence = f"{subject}: {info.name}: {info.meaning if is_request_dump else message or info.meaning}"
+    if is_request_dump and not hint:
+        hint = "ask an administrator for a right on the cluster: describe for a listing, alter for a change"
     kind = _KINDS.get(info.name, OperationFailed)
     if code in _DENIED:
         kind = AccessDenied

@@ -197,3 +197,11 @@ def test_one_broker_without_an_answer_does_not_use_up_the_deadline() -> None:
         gathered = cluster.scatter(dict.fromkeys((1, 2), ListGroupsRequest()), deadline)
         assert (set(gathered.answers), set(gathered.missing)) == ({1}, {2})
         assert not deadline.expired
+
+
+def test_a_denial_leaves_out_the_brokers_dump_of_the_request():
+    dump = "Request Request(processor=3, connectionId=127.0.0.1:9092-127.0.0.1:5-3) is not authorized."
+    error = refusal("cannot list ACLs", errors.CLUSTER_AUTHORIZATION_FAILED, dump)
+    assert "processor" not in error.message
+    assert "a right on the cluster" in error.hint
+    assert error.kafka_message == dump
