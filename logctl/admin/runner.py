@@ -314,6 +314,11 @@ def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAM
     run = resumed_run(session, record, origin._replace(resumes=record.plan_id))
     if not run.plan.steps:
         run.plan = run.plan._replace(notes=(f"every step of plan {record.plan_id} in the audit journal is done",))
+    elif record.moves_replicas:
+        from logctl.admin.moves.journalled import restart_warnings
+
+        restarted = restart_warnings(record, run.plan, session.cluster, session.deadline)
+        run.plan = run.plan._replace(warnings=(*restarted, *run.plan.warnings))
     return run
 
 

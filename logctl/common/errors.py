@@ -23,6 +23,8 @@ class LogctlError(Exception):
     """Stored with the error in the audit journal, if a later command must recognise the error."""
     stopped_brokers: tuple[int, ...] = ()
     """The brokers that must run again before the change can be resumed."""
+    is_withdrawn = False
+    """Another client has cancelled this part of a change, so a resume would go against that decision."""
     lines: tuple[str, ...] = ()
     """The errors that the message joins, if a terminal is to show each on its own line."""
 

@@ -117,7 +117,13 @@ class ChangeAccount:
     def how_to_go_on(self, cause: LogctlError | None = None) -> str:
         going = f"continue the unfinished change with `logctl audit resume {self.plan_id}`"
         errors = [*self.failed.values(), *([cause] if cause else [])]
-        if stopped := sorted({broker for error in errors for broker in error.stopped_brokers}):
+        stopped = sorted({broker for error in errors for broker in error.stopped_brokers})
+        if any(error.is_withdrawn for error in errors):
+            if any(resource.kind == "throttles" for resource in self.failed):
+                when = f"after the start of {with_noun('broker', stopped)}, " if stopped else ""
+                return f"{when}remove the throttle of the cancelled moves with `logctl reassign throttle clear`"
+            going = f"start the cancelled moves again with `logctl audit resume {self.plan_id}`"
+        if stopped:
             return f"after the start of {with_noun('broker', stopped)}, {going}"
         if any(error.kafka_name in _INVALID_INPUT for error in self.failed.values()):
             going = "correct the refused values in the file or the arguments, and repeat the command"

@@ -83,7 +83,11 @@ class CancelMoves(NamedTuple):
     def _restoration(self, snapshot: Snapshot, chosen: list[HeldPartition]) -> Plan:
         left_over = [one for one in claims_in(snapshot) if one.is_left_over]
         ending = claims_ending_with([one.place for one in chosen], snapshot)
-        return restoration([] if self.keeps_throttles else [*left_over, *ending])
+        plan = restoration([] if self.keeps_throttles else [*left_over, *ending])
+        places = {one.place for one in chosen}
+        running = (one for one in claims_in(snapshot) if one.is_running and places.intersection(one.claim.places))
+        # The process of such a plan removes its throttle, but only from the brokers that answer.
+        return plan._replace(warnings=(*plan.warnings, *restoration(running).warnings))
 
     def _means(self, topic: str, number: int) -> bool:
         if self.places is None:

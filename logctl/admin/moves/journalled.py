@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from functools import partial
+from itertools import dropwhile
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
@@ -12,8 +13,11 @@ from logctl.admin.changes.preview_tables import PreviewTable
 from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.history import DONE, INTERRUPTED, RUNNING, UNDONE, UNKNOWN, History, JournalledPlan
 from logctl.admin.moves.grid import GRID_CELLS, GridMove, replica_grid
+from logctl.admin.moves.held import first_names
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in
+from logctl.admin.partitions.partitions import place_text
+from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -54,12 +58,30 @@ def listed_state(record: JournalledPlan, later: Iterable[JournalledPlan]) -> str
     begun = {target.place: {*target.origin} for target in targets_of_plan(Plan("", steps=tuple(steps)))}
     cancelled, returned = set[TopicPartition](), set[TopicPartition]()
     for plan in (other.plan() for other in later if other.state == DONE):
-        for step in (step for step in plan.steps if step.action == "move.cancel"):
-            cancelled |= begun.keys() & {(topic, number) for topic, number in step.arguments["partitions"]}
+        cancelled |= begun.keys() & _cancelled_by(plan)
         returned |= {target.place for target in targets_of_plan(plan) if begun.get(target.place) == {*target.replicas}}
     if returned and begun.keys() <= returned | cancelled:
         return UNDONE
     return "cancelled" if cancelled else record.state
+
+
+def _cancelled_by(plan: Plan) -> set[TopicPartition]:
+    steps = (step for step in plan.steps if step.action == "move.cancel")
+    return {(topic, number) for step in steps for topic, number in step.arguments["partitions"]}
+
+
+def restart_warnings(record: JournalledPlan, due: Plan, cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
+    """Return a warning if the `due` steps of a reassignment start moves again that a later plan has cancelled."""
+    if not (places := {target.place for target in targets_of_plan(due)}):
+        return ()
+    later = [*dropwhile(lambda other: other.plan_id != record.plan_id, cluster_plans(cluster, whole=True))][1:]
+    cancelled = {place for other in later if other.done for place in places & _cancelled_by(other.plan())}
+    if not (cancelled and (resting := cancelled.difference(under_way(cluster, cancelled, deadline)))):
+        return ()
+    return (
+        f"the reassignment of {first_names(map(place_text, sorted(resting)))} was cancelled, and continuing plan "
+        f"{record.plan_id} starts it again; to remove only a remaining throttle, run `logctl reassign throttle clear`",
+    )
 
 
 def targets_of(record: JournalledPlan) -> tuple[TargetReplicas, ...]:

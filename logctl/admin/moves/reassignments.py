@@ -62,6 +62,8 @@ def held(place: TopicPartition) -> Resource:
 class MoveCancelled(OperationFailed):
     """Another client has cancelled the reassignment of a partition."""
 
+    is_withdrawn = True
+
 
 def arguments_of(targets: Iterable[TargetReplicas]) -> MoveArguments:
     """Of a step that moves replicas."""

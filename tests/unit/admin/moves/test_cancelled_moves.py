@@ -1,0 +1,67 @@
+"""What the commands advise after the moves of a throttled reassignment were cancelled."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from logctl.admin.changes.account import ChangeAccount
+from logctl.admin.changes.events import ItemFailed
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.snapshot import Resource, Snapshot
+from logctl.admin.journal.history import DONE, FAILED
+from logctl.admin.moves import journalled
+from logctl.admin.moves.cancel import CancelMoves
+from logctl.admin.moves.leftovers import CLAIMS, OpenClaim, claims_among
+from logctl.admin.moves.owned_throttles import ThrottleClaim
+from logctl.admin.moves.reassignments import MoveCancelled
+from logctl.admin.moves.throttle_changes import RemoveLeftovers
+from logctl.client.admin.configs import Entity
+from logctl.common.errors import OperationFailed
+
+CLEAR = "`logctl reassign throttle clear`"
+
+
+def test_a_throttle_left_by_cancelled_moves_is_cleared_and_not_resumed():
+    account, down = ChangeAccount(Plan(""), Mock()), OperationFailed("down")
+    down.stopped_brokers = (3,)
+    account.add(ItemFailed(Resource("replicas", "a:0"), MoveCancelled("cancelled")))
+    assert account.how_to_go_on().startswith("start the cancelled moves again")
+    account.add(ItemFailed(Resource("throttles", "rates"), down))
+    hint = account.how_to_go_on()
+    assert hint == f"after the start of broker 3, remove the throttle of the cancelled moves with {CLEAR}"
+
+
+def test_a_cancellation_names_the_throttle_that_the_running_plan_cannot_remove():
+    claim = OpenClaim(ThrottleClaim(1, {"a": [0]}, {}, {}, plan_id="p"), True, True, ("3",))
+    plan = CancelMoves()._restoration(Snapshot(states={CLAIMS: {"claims": [claim]}}), [Mock(place=("a", 0))])
+    [warning] = plan.warnings
+    assert not plan.steps
+    assert warning.startswith("broker 3 ")
+    assert CLEAR in warning
+
+
+@pytest.mark.parametrize(("order", "moving", "count"), [(1, [], 1), (-1, [], 0), (1, [("a", 0)], 0)])
+def test_a_resume_warns_of_moves_that_were_cancelled_later_and_still_rest(monkeypatch, order, moving, count):
+    due = Plan("", steps=(Step("replicas.move", "move", {"partitions": [["a", 0, [3]]]}),))
+    cancel = Plan("", steps=(Step("move.cancel", "cancel", {"partitions": [["a", 0]]}),))
+    records = [SimpleNamespace(plan_id="p"), SimpleNamespace(plan_id="c", done=[0], plan=lambda: cancel)]
+    monkeypatch.setattr(journalled, "cluster_plans", Mock(return_value=records[::order]))
+    monkeypatch.setattr(journalled, "under_way", Mock(return_value=moving))
+    warnings = journalled.restart_warnings(records[0], due, Mock(), Mock())
+    assert ["a:0 was cancelled" in warning for warning in warnings] == [True] * count
+
+
+def test_clear_finds_the_throttle_of_a_restarted_broker_after_a_failed_removal(monkeypatch):
+    claim = ThrottleClaim(1000, {"a": [0]}, {broker: {"rate": None} for broker in "13"}, {})
+    steps = [{"action": f"throttles.{verb}", "arguments": {"claim": claim._asdict()}} for verb in ("set", "restore")]
+    states = {0: Mock(state=DONE), 1: Mock(state=FAILED)}
+    record = Mock(
+        plan_id="p", document={"steps": steps}, steps=states, step=states.get, is_foreign=False, running=False
+    )
+    now = {Entity("broker", "1"): {"rate": None}, Entity("broker", "3"): {"rate": "1000"}}
+    monkeypatch.setattr(ThrottleClaim, "settings", Mock(return_value=now))
+    monkeypatch.setattr(ThrottleClaim, "is_needed", Mock(return_value=False))
+    snapshot = Snapshot(states={CLAIMS: {"claims": claims_among([record], Mock(), Mock())}})
+    [step] = RemoveLeftovers().plan(snapshot).steps
+    assert ThrottleClaim(**step.arguments["claim"]).restored(now)[Entity("broker", "3")] == {"rate": None}
