@@ -35,7 +35,7 @@ from logctl.admin.compaction.replicas import (
     replica_sizes,
     uncompacted_replicas,
 )
-from logctl.admin.compaction.segment_roll import MarkerWriter
+from logctl.admin.compaction.segment_roll import MarkerWriter, marker_obstacle
 from logctl.admin.compaction.superseded import find_uncompacted, find_uncompacted_followers
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
@@ -292,7 +292,11 @@ def _why_left(session: Session, topic: str, numbers: Sequence[int], closes_segme
     if not closes_segments:
         chosen = "".join(f" --partition {number}" for number in numbers) if len(numbers) <= 10 else ""
         reason = "this cluster does not compact the active segment" + f" or records younger than {_LAG}" * has_lag
-        return reason, f"to close the active segments, run: logctl compact trigger {topic}{chosen} --close-segments"
+        closing = f"run: logctl compact trigger {topic}{chosen} --close-segments"
+        if obstacle := marker_obstacle(session.cluster, [topic], session.deadline):
+            reason += f", and {obstacle.reason}"
+            closing = f"{obstacle.grant}, then {closing}" if obstacle.grant else "write a record to each partition"
+        return reason, f"to close the active segments, {closing}"
     if has_lag:
         return f"this cluster does not compact segments with records younger than {_LAG}", LAG_ADVICE
     advice = "repeat the command, and check the brokers' log-cleaner.log if records still remain"

@@ -320,10 +320,12 @@ class CompactNow(NamedTuple):
         if self.closes_segments is False or (is_internal and not self.closes_segments):
             return False, ""
         obstacle = marker_obstacle(session.cluster, topics, session.deadline)
-        if obstacle and self.closes_segments:
-            kind = AccessDenied if "permission" in obstacle else NotOffered
-            raise kind(f"the active segments cannot be closed: {obstacle}")
-        return not obstacle, obstacle
+        if obstacle is None:
+            return True, ""
+        if self.closes_segments:
+            kind = AccessDenied if obstacle.grant else NotOffered
+            raise kind(f"the active segments cannot be closed: {obstacle.reason}", obstacle.grant)
+        return False, "; ".join(filter(None, obstacle))
 
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -7,10 +7,12 @@ The commit marker of an empty transaction is such a batch, and consumers do not 
 
 from __future__ import annotations
 
+import shlex
 import uuid
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
+from logctl.admin.listings.wording import with_noun
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.transactions import is_id_denied
 from logctl.client.deadline import Deadline
@@ -22,16 +24,32 @@ TRANSACTIONAL_PREFIX: Final = "logctl-compact-"
 _TRANSACTION_TIMEOUT_MS: Final = 60_000
 
 
-def marker_obstacle(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> str:
-    """Return why the user cannot write markers to the topics, as far as reads show that; otherwise ''."""
+class MarkerObstacle(NamedTuple):
+    """Why the user cannot write markers. `grant`: the advice for missing rights, or '' if no right would help."""
+
+    reason: str
+    grant: str = ""
+
+
+def marker_obstacle(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> MarkerObstacle | None:
+    """Return why the user cannot write markers to the topics, as far as reads show that."""
     if not (cluster.offers("InitProducerId") and cluster.offers("AddPartitionsToTxn")):
-        return "the cluster has no transactions"
-    for topic, granted in topic_operations(cluster, topics, deadline).items():
-        if granted >= 0 and not granted >> AclOperation.WRITE & 1:
-            return f"the write permission on topic {topic} is missing"
+        return MarkerObstacle("the cluster has no transactions")
+    granted = topic_operations(cluster, topics, deadline)
+    options_by_resource = {}
+    if denied := [topic for topic, bits in granted.items() if bits >= 0 and not bits >> AclOperation.WRITE & 1]:
+        options_by_resource[with_noun("topic", denied)] = " ".join(f"--topic {topic}" for topic in denied)
     if cluster.offers("DescribeTransactions") and is_id_denied(cluster, _new_id(), deadline):
-        return f"the write permission on the transactional ids {TRANSACTIONAL_PREFIX}* is missing"
-    return ""
+        options = f"--transactional-id {TRANSACTIONAL_PREFIX} --pattern prefixed"
+        options_by_resource[f"the transactional ids {TRANSACTIONAL_PREFIX}*"] = options
+    if not options_by_resource:
+        return None
+    grant = f"logctl acl grant --principal {shlex.quote(cluster.client.principal or 'User:NAME')} --operation write"
+    commands = " and ".join(f"`{grant} {options}`" for options in options_by_resource.values())
+    return MarkerObstacle(
+        f"the write permission on {' and on '.join(options_by_resource)} is missing",
+        f"ask an administrator to run {commands}",
+    )
 
 
 def _new_id() -> str:

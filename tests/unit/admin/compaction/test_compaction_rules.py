@@ -12,7 +12,7 @@ from logctl.admin.compaction import cleaner_settings, compaction, superseded
 from logctl.admin.compaction.cleaner_settings import TEMPORARY, CloseTriggers, OpenTrigger, RestoreCleaning
 from logctl.admin.compaction.compaction import CompactedReplica, CompactNow, TriggerCompaction
 from logctl.admin.compaction.replicas import DOWN, OUT_OF_SYNC, AssignedReplica
-from logctl.admin.compaction.segment_roll import MarkerWriter
+from logctl.admin.compaction.segment_roll import MarkerObstacle, MarkerWriter
 from logctl.admin.compaction.superseded import KeySearch
 from logctl.admin.journal.history import DONE
 from logctl.client.admin.configs import Entity
@@ -151,12 +151,13 @@ def test_a_trigger_needs_both_settings_and_the_sizes(monkeypatch, lacking):
 
 
 def test_segments_are_closed_by_default_unless_a_right_is_missing(monkeypatch, session):
-    fix_results(monkeypatch, compaction, marker_obstacle="")
+    fix_results(monkeypatch, compaction, marker_obstacle=None)
     assert [CompactNow(("a",), (), True, wish)._closing(session, ["a"])[0] for wish in (None, False)] == [True, False]
-    fix_results(monkeypatch, compaction, marker_obstacle="no permission")
-    assert CompactNow(("a",))._closing(session, ["a"]) == (False, "no permission")
-    with pytest.raises(AccessDenied):
+    fix_results(monkeypatch, compaction, marker_obstacle=MarkerObstacle("no permission", "grant it"))
+    assert CompactNow(("a",))._closing(session, ["a"]) == (False, "no permission; grant it")
+    with pytest.raises(AccessDenied) as refused:
         CompactNow(("a",), closes_segments=True)._closing(session, ["a"])
+    assert refused.value.hint == "grant it"
 
 
 def test_temporary_values_without_a_journal_entry_stay_with_a_warning():
