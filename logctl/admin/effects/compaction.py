@@ -8,6 +8,7 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.topic_transition import net_transitions
+from logctl.admin.compaction.cleaner_settings import TEMPORARY, open_triggers
 from logctl.admin.compaction.compaction import compaction_status
 from logctl.admin.compaction.replicas import assigned_replicas, partitions_text, uncompacted_replicas
 from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
@@ -119,6 +120,28 @@ def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Conseq
             names = join_names(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
             message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
         yield note("partitions-quiet", message, "to compact quiet partitions too, use --close-segments", quiet=quiet)
+
+
+def temporary_value_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Warn of a change that replaces a trigger's temporary value, because an undo would bring that value back."""
+    edited = {resource for step in plan.steps if step.action == "config.change" for resource in step.about}
+    for change in plan.changes:
+        if change.resource.kind != "topic" or change.resource not in edited:
+            continue
+        topic, before = change.resource.name, (change.before or {}).get("configs", {})
+        if not (names := [name for name, value in TEMPORARY.items() if before.get(name) == value]):
+            continue
+        trigger = open_triggers(session.cluster).get(topic)
+        for name in names:
+            if trigger and (own := trigger.before.get(name)) != TEMPORARY[name]:
+                message = (
+                    f"{name}={TEMPORARY[name]} on topic {topic} is a temporary value of `logctl compact trigger`, "
+                    f"which {'was interrupted' if trigger.pid is None else 'is running'}: the new value stays, but an "
+                    "undo of this change would set the temporary value permanently"
+                )
+                back = f"unset --topic {topic} {name}" if own is None else f"set --topic {topic} {name}={own}"
+                advice = f"to return to the value from before the trigger, run `logctl config {back}`"
+                yield warning("temporary-value", message, advice, topic=topic, setting=name)
 
 
 def _removable(

@@ -7,6 +7,7 @@ from logctl.admin.effects.compaction import (
     absent_replica_consequences,
     active_segment_consequences,
     compaction_consequences,
+    temporary_value_consequences,
     triggered_size_consequences,
 )
 from logctl.admin.effects.dead_letters import dead_letter_consequences
@@ -47,6 +48,7 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
         compaction_consequences,
         batch_limit_consequences,
         default_consequences,
+        temporary_value_consequences,
     ),
     "feature": (feature_consequences, dead_letter_consequences),
     "log": (service_topic_consequences, application_topic_consequences, trimmed_log_consequences),

@@ -15,12 +15,25 @@ from logctl.admin.topics.seals import own_settings
 from logctl.admin.topics.tier_status import COPY_DISABLE
 from logctl.admin.topics.topics import TopicSelection, describe_topics
 from logctl.client.admin.configs import OF_A_MOVE
+from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 
 _NOT_COPIED: Final = {
     **dict.fromkeys(OF_A_MOVE, "is a temporary reassignment throttle"),
     COPY_DISABLE: "only stops or resumes the original topic's uploads to remote storage",
 }
+
+
+def _lasting_settings(cluster: Cluster, topic: Topic) -> dict[str, str]:
+    """Return the topic's settings with the operator's values in place of temporary values, and warn of those."""
+    from logctl.admin.team.temporary_settings import read_temporary_settings
+
+    settings: dict[str, str | None] = dict(own_settings(cluster, topic))
+    for replaced in read_temporary_settings(cluster).of(topic):
+        settings |= replaced.own
+        instead = "the journal's earlier values" if replaced.plan_id else "the brokers' defaults"
+        cluster.warn_operator(f"{replaced.sentence}: the clone gets {instead} instead")
+    return {name: value for name, value in settings.items() if value is not None}
 
 
 class CloneTopic(NamedTuple):
@@ -49,7 +62,7 @@ class CloneTopic(NamedTuple):
             for failure in described.failures.values():
                 raise failure
             source = described.topics[0]
-            return self._replace(original=source._replace(configs=own_settings(there.cluster, source)))
+            return self._replace(original=source._replace(configs=_lasting_settings(there.cluster, source)))
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest((self.target,), configs=True, near=True)
