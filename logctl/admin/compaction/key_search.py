@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.compaction.replicas import AssignedReplica, assigned_replicas
 from logctl.admin.contexts.session import Session
-from logctl.admin.records.drafts import as_bytes
 from logctl.client.positions import Range, ranges
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.security.secrets import Secret
@@ -40,6 +39,8 @@ class KeySearchResult(NamedTuple):
 
 def key_bytes(key: Secret, key_format: str) -> bytes:
     """Return the key as producers write it, or its JSON for SCHEMA. Raises UsageError, without quoting the key."""
+    from logctl.admin.records.drafts import as_bytes
+
     try:
         return as_bytes(key.reveal(), key_format, "the key") or b""
     except UsageError:
