@@ -9,7 +9,8 @@ from collections.abc import Mapping
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.changes import key, set_offsets
+from logctl.admin.groups.changes import set_offsets
+from logctl.admin.groups.committed import key
 from logctl.admin.groups.consequences import logs_of
 from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partitions import place_text
