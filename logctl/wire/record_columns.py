@@ -116,10 +116,10 @@ class ValuePositions(NamedTuple):
 def value_positions(columns: Columns) -> ValuePositions:
     """Apart from `read`, because compaction needs no values. Raises InvalidRecord."""
     try:
-        stored, value = _numbers(np.frombuffer(columns.data, np.uint8), columns.key + np.maximum(columns.key_length, 0))
+        data = np.frombuffer(columns.data, np.uint8)
+        length, value = signed_numbers(data, columns.key + np.maximum(columns.key_length, 0))
     except IndexError:
         raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
-    length = ((stored >> 1) & _TOP_BIT_CLEAR) ^ -(stored & 1)
     if (length < -1).any() or (np.maximum(length, 0) >= columns.end - value).any():
         raise InvalidRecord("A record is truncated or malformed: its value is incomplete")
     return ValuePositions(value, length, value + np.maximum(length, 0))
@@ -239,6 +239,12 @@ def _long_number(data: bytes, number: int, at: int) -> tuple[int, int]:
         if byte < 0x80:
             return number, at
     raise InvalidRecord(_TOO_LONG)
+
+
+def signed_numbers(data: Bytes, at: Numbers) -> tuple[Numbers, Numbers]:
+    """Return the numbers at these positions, and the positions behind them. Raises InvalidRecord, IndexError."""
+    stored, following = _numbers(data, at)
+    return ((stored >> 1) & _TOP_BIT_CLEAR) ^ -(stored & 1), following
 
 
 def _numbers(data: Bytes, at: Numbers) -> tuple[Numbers, Numbers]:

@@ -16,7 +16,15 @@ from typing import Final, NamedTuple
 from logctl.client.consuming.fetch_session import FetchCursor
 from logctl.client.consuming.last_records import last_records_start
 from logctl.client.consuming.read_errors import TopicCreatedAgain, partition_text
-from logctl.client.consuming.span_reader import Notice, Portion, PositionMoved, SpanReader, deleted_text, fetch_options
+from logctl.client.consuming.span_reader import (
+    Notice,
+    Portion,
+    PositionMoved,
+    Prefilter,
+    SpanReader,
+    deleted_text,
+    fetch_options,
+)
 from logctl.client.consuming.time_search import resolve
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, is_internal, unknown_topics
@@ -52,6 +60,8 @@ class ConsumeOptions(NamedTuple):
     rewinds: bool = False
     prepare_in: Callable[[str, Record], Record] | None = None
     """In place of `prepare`, where the topic matters."""
+    prefilter_in: Callable[[str], Prefilter | None] | None = None
+    """Returns a topic's prefilter, which sees the stored records and must flag all that `keep` needs to see."""
 
 
 class Delivered(NamedTuple):
@@ -239,11 +249,12 @@ class Consumer(SpanReader):
         prepare, keep = self._options.prepare, self._options.keep
         if self._options.prepare_in is not None:
             prepare = partial(self._options.prepare_in, portion.partition[0])
-        for records, header in self.records(portion):
-            self.scanned += len(records)
+        prefilter = self._options.prefilter_in(portion.partition[0]) if self._options.prefilter_in else None
+        for records, count, header in self.candidates(portion, prefilter):
+            self.scanned += count
             if prepare is not None:
                 records = list(map(prepare, records))
-            if records:
+            if count:
                 yield Delivered(*portion.partition, records if keep is None else list(filter(keep, records)))
             self.done[portion.partition] = header.last_offset + 1
         self.done[portion.partition] = portion.until

@@ -14,7 +14,7 @@ is an error, unless the caller has asked to rewind: then it is reported, and rea
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.consuming.aborted import batches_read
@@ -43,6 +43,8 @@ from logctl.wire.special_timestamps import LATEST
 
 if TYPE_CHECKING:
     from logctl.wire.messages.fetch import PartitionData
+    from logctl.wire.record_columns import Flags
+    from logctl.wire.record_rows import PickedBatch, RecordRows
 
 MAX_WAIT_S: Final = 0.5
 _MAX_BYTES: Final = 32 << 20
@@ -50,6 +52,13 @@ _PARTITION_BYTES: Final = 4 << 20
 _SHORT_PARTITION_BYTES: Final = 128 << 10
 _SHORT_COUNT: Final = 1000
 _WITHHELD_AT_MOST: Final = 5
+_FEWEST_PREFILTERED: Final = 100
+"""Fewer records in a portion are quicker to test one by one."""
+_PLAIN_RECORDS: Final = 5000
+"""A reader tests so many records one by one before a prefilter is worth the time of its imports."""
+
+Prefilter = Callable[["RecordRows"], "Flags"]
+"""Flags the rows that may be wanted."""
 
 WalkedBatch = tuple[memoryview, BatchHeader, bool]
 """A batch, its header, and whether it is neither a marker nor aborted."""
@@ -125,6 +134,7 @@ class SpanReader(PartitionFetcher[FetchCursor]):
         self._events: list[ReadEvent] = []
         self._leaderless: set[TopicPartition] = set()
         self._withheld = 0
+        self._offered = 0
         self._remote = RemoteWaits(cluster, timeout_s, self.note)
 
     def add(self, spans: Mapping[TopicPartition, tuple[int, int | None]], epoch: int = -1) -> None:
@@ -153,16 +163,35 @@ class SpanReader(PartitionFetcher[FetchCursor]):
 
     def records(self, portion: Portion) -> Iterator[tuple[list[Record], BatchHeader]]:
         """Yields the records of each batch that lie within the portion, and the header. Raises UnreadableBatch."""
-        partition, since, until = portion[:3]
         for batch in portion.batches:
-            header = read_header(batch)
-            try:
-                records = read_records(batch)
-            except WireError as error:
-                raise self._unreadable(partition, header.base_offset, error) from error
-            if records and (records[0].offset < since or records[-1].offset >= until):
-                records = [record for record in records if since <= record.offset < until]
-            yield records, header
+            yield self._records_of(batch, portion)
+
+    def candidates(self, portion: Portion, prefilter: Prefilter | None) -> Iterator[PickedBatch]:
+        """As `records`, but may leave out records that the prefilter does not flag. Between the records and the header
+        comes the number of all the batch's records within the portion."""
+        batches: Iterable[PickedBatch | memoryview] = portion.batches
+        self._offered += (offered := portion.until - portion.since)
+        if prefilter is not None and offered >= _FEWEST_PREFILTERED and self._offered > _PLAIN_RECORDS:
+            from logctl.wire.record_rows import picked_batches
+
+            batches = picked_batches(portion.batches, prefilter, portion.since, portion.until)
+        for batch in batches:
+            if isinstance(batch, tuple):
+                yield batch
+            else:
+                records, header = self._records_of(batch, portion)
+                yield records, len(records), header
+
+    def _records_of(self, batch: memoryview, portion: Portion) -> tuple[list[Record], BatchHeader]:
+        partition, since, until = portion[:3]
+        header = read_header(batch)
+        try:
+            records = read_records(batch)
+        except WireError as error:
+            raise self._unreadable(partition, header.base_offset, error) from error
+        if records and (records[0].offset < since or records[-1].offset >= until):
+            records = [record for record in records if since <= record.offset < until]
+        return records, header
 
     def _goes_on(self) -> bool:
         return any(not cursor.finished for cursor in self._cursors.values())
