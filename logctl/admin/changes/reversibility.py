@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from logctl.admin.changes.operation import (
@@ -30,9 +30,30 @@ def loses_data(plan: Plan) -> bool:
 def irreversible_steps(plan: Plan) -> list[Step]:
     """Return the steps that an undo will not take back."""
     gone = nodes_gone(plan.steps)
-    return [step for step in plan.steps if undo_obstacle(step, gone)]
+    return [step for step in without_returning_elections(plan, plan.steps) if undo_obstacle(step, gone)]
 
 
+def without_returning_elections(plan: Plan, steps: Sequence[Step]) -> list[Step]:
+    """Return these steps of the plan without the elections that the undo of their moves reverses: that undo elects
+    the earlier preferred replicas, so an election is reversed if those replicas were the leaders."""
+    if all(step.action != _ELECT for step in steps):
+        return list(steps)
+    gone = nodes_gone(steps)
+    undos = (step.undo for step in steps if step.action == "replicas.move" and not undo_obstacle(step, gone))
+    preferred = {
+        f"{topic}:{number}": brokers[0]
+        for undo in reversed(list(filter(None, undos)))
+        for topic, number, brokers in undo.arguments.get("partitions", ())
+    }
+    returning = {
+        resource
+        for resource, before, _ in plan.changes
+        if resource.kind == "partition" and (before or {}).get("leader", -1) == preferred.get(resource.name, "")
+    }
+    return [step for step in steps if not (step.action == _ELECT and step.about and returning.issuperset(step.about))]
+
+
+_ELECT: Final = "partition.elect"
 _LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside", "unit.disable")
 
 

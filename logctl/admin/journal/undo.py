@@ -26,6 +26,7 @@ from logctl.admin.changes.resource_kinds import kind_of_action, resource_kind
 from logctl.admin.changes.reversibility import (
     nodes_gone,
     undo_obstacle,
+    without_returning_elections,
 )
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State, merged
 from logctl.admin.changes.state_check import (
@@ -113,8 +114,9 @@ class UndoPlan(NamedTuple):
         there = self._resources_to_undo(plan, sent, snapshot)
         steps = [plan.steps[number] for number in reversed(sent) if there.intersection(about(plan, plan.steps[number]))]
         gone = nodes_gone(steps)
-        hopeless = [(step, reason) for step in steps if (reason := undo_obstacle(step, gone))]
-        lost = {resource for step, _ in hopeless for resource in about(plan, step)}
+        obstacles = ((step, undo_obstacle(step, gone)) for step in without_returning_elections(plan, steps))
+        hopeless = [(step, reason) for step, reason in obstacles if reason]
+        lost = {resource for step in steps if undo_obstacle(step, gone) for resource in about(plan, step)}
         kept = [step for step in steps if not lost.intersection(about(plan, step))]
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:

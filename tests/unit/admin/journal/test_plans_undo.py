@@ -9,12 +9,15 @@ import pytest
 from support.fakes import fake_resources
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, State
+from logctl.admin.changes.reversibility import irreversible_steps
+from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, State, Topic
 from logctl.admin.changes.state_check import ChangeState, Remaining, remaining, standing_of
 from logctl.admin.compaction.cleaner_settings import TEMPORARY
 from logctl.admin.groups.operations import plan_offset_change
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.undo import UndoPlan
+from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.nodes.demote import DemoteNode
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.security.secrets import HIDDEN, Secret
 
@@ -202,3 +205,15 @@ def test_an_undone_undo_keeps_the_preferred_leader_that_was_chosen_after_the_mov
     demoted = Snapshot(states={change.resource: {"brokers": [2, 3], "replicas": [2, 3]}})
     [step] = UndoPlan(record(Plan("move", (change,), (move,)), {0: "done"})).plan(demoted).steps
     assert step.undo.arguments["partitions"] == [["orders", 0, [2, 3]]]
+
+
+@pytest.mark.parametrize(("leader", "returns"), [(3, True), (2, False)])
+def test_the_undo_of_a_demotion_warns_only_if_the_leader_does_not_return(leader: int, returns: bool) -> None:
+    topic = Topic("a", bytes(16), False, (Partition(0, leader, 0, (3, 1, 2), (1, 2, 3), ()),))
+    before = Snapshot("scripted", brokers=dict.fromkeys((1, 2, 3)), topics={"a": topic}, states={MOVES: {}})
+    plan = DemoteNode(3).plan(before)
+    after = Snapshot("scripted", states={change.resource: change.after for change in plan.changes})
+    back = UndoPlan(record(plan, {0: "done", 1: "done"})).plan(after)
+    assert [step.arguments["partitions"] for step in back.steps] == [[["a", 0, [3, 1, 2]]]]
+    assert [change.resource.kind for change in back.changes] == ["replicas"]
+    assert (not back.warnings, not back.not_undone, not irreversible_steps(plan)) == (returns,) * 3
