@@ -18,8 +18,9 @@ from logctl.admin.groups.committed import place
 from logctl.admin.groups.operations import is_live
 from logctl.admin.listings.wording import join_names
 from logctl.admin.partitions.partitions import place_text
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Backoff, Deadline
-from logctl.common.errors import StalePlan
+from logctl.common.errors import OperationFailed, StalePlan
 from logctl.common.system import shell_words
 
 _LONGEST_INTERVAL_S: Final = 12.0
@@ -69,20 +70,46 @@ def _moved(change: Change, seen: State) -> str:
 
 
 def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
-    """Raise StalePlan if a group has committed since these changes, with the reset that restores the old offsets."""
+    """Raise StalePlan if a group has committed since these changes, and OperationFailed if a group's members prevent
+    the undo. The hint has the reset that restores the old offsets."""
     moved = [
         f"group {change.resource.name} has committed since the change ({offsets})"
         for change in changes
         if (seen := snapshot.states.get(change.resource)) and standing_of(change, seen) is ChangeState.MOVED
         if (offsets := _moved(change, seen))
     ]
-    if not moved:
-        return
+    live = [change.resource.name for change in changes if _is_held(change, snapshot.states.get(change.resource))]
+    if moved:
+        hint = "there were no offsets before the change; `logctl group delete-offsets` removes the present offsets"
+        if command := _reset_command(changes, remove_members=False):
+            hint = f"to return to the old offsets anyway, stop the consumers and run: {command}"
+        raise StalePlan(f"{join_names(moved)}, so an undo would skip or repeat records", hint)
+    if live:
+        hint = "stop the consumers, then repeat the undo"
+        if command := _reset_command(changes, remove_members=True):
+            hint += f"; or, to remove the members and return to the old offsets, run: {command}"
+        groups = join_names(f"group {name} has members" for name in live)
+        raise OperationFailed(f"{groups}, and an undo can change only the offsets of an empty group", hint)
+
+
+def _is_held(change: Change, seen: State) -> bool:
+    """Return whether the group has members, so that its coordinator would refuse the undo. Such a group accepts only
+    the deletion of offsets that no member reads."""
+    if seen is None or not is_live(seen) or seen["type"] == SHARE:
+        return False
+    if change.before is None:
+        return True
+    old, now = change.before.get("offsets", {}), seen["offsets"]
+    added = ((change.after or {}).get("offsets", {}).keys() - old.keys()) & now.keys()
+    return any(now.get(key) != offset for key, offset in old.items()) or not added.isdisjoint(seen["reads"])
+
+
+def _reset_command(changes: Sequence[Change], *, remove_members: bool) -> str:
+    """Return the command that sets the offsets from before these changes, or '' if there were none."""
     old = {change.resource.name: (change.before or {}).get("offsets", {}) for change in changes}
-    rows = [",".join(map(str, (name, *place(key), old[name][key]))) for name in old for key in old[name]]
-    hint = "there were no offsets before the change; `logctl group delete-offsets` removes the present offsets"
-    if rows:
-        reset = find("group", "reset").command_line({"groups": [name for name in old if old[name]], "from_file": "-"})
-        command = f"{shell_words.print_lines(rows)} | {reset} -y"
-        hint = f"to return to the old offsets anyway, stop the consumers and run: {command}"
-    raise StalePlan(f"{join_names(moved)}, so an undo would skip or repeat records", hint)
+    rows = [(name, *place(key), offset) for name in old for key, offset in old[name].items() if offset is not None]
+    if not rows:
+        return ""
+    groups = list(dict.fromkeys(row[0] for row in rows))
+    reset = find("group", "reset").command_line({"groups": groups, "from_file": "-", "remove_members": remove_members})
+    return f"{shell_words.print_lines([','.join(map(str, row)) for row in rows])} | {reset} -y"
