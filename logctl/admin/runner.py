@@ -298,10 +298,12 @@ def journalled_target(given: ClusterTarget, record: JournalledPlan) -> ClusterTa
 
 def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
     """Plan the undo of a plan of the journal. Raises Declined if that plan is running or was undone, and otherwise as
-    `UndoPlan.plan`."""
+    `refuse_left_settings` and `UndoPlan.plan`."""
+    from logctl.admin.journal.left_settings import refuse_left_settings
     from logctl.admin.journal.undo import UndoPlan
 
     record.refuse_unsettled("undone")
+    refuse_left_settings(record, session)
     stopped = stopped_cordons(record.plan(), session) if record.moves_replicas else ()
     undo: Operation = UndoPlan(record.without_cordons(stopped), session.target)
     return plan_change(session, with_kept_cordons(undo, stopped), origin._replace(undoes=record.plan_id))
