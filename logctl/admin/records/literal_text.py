@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from typing import Final
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.decoding import PayloadDecoder, is_text
 from logctl.admin.records.json_layout import json_lines
+from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.wire.records import Record
 
 _PIECES: Final = re.compile(r"\s+|[][{}:,=]|[^][{}:,=\s]+")
@@ -47,11 +47,20 @@ def _with_usual_escapes(text: str) -> str:
     return _ESCAPES.sub(lambda escapes: json.dumps(_unescaped(escapes[0]), ensure_ascii=False)[1:-1], text)
 
 
+def decoded_texts(data: bytes, decoder: PayloadDecoder) -> Iterator[str]:
+    """Yield the data as JSON if a schema decodes it. Raises SchemaUnavailable."""
+    if decoder.has_schema(data):
+        try:
+            yield json.dumps(decoder.structure(data), ensure_ascii=False)
+        except SchemaUnavailable:
+            raise
+        except (ValueError, RecursionError):
+            return
+
+
 def _other_texts(data: bytes, stored: str, decoder: PayloadDecoder, has_escapes: bool) -> Iterator[str]:
     """Yield the data as views show it. `has_escapes`: the searched text has a backslash."""
-    if decoder.has_schema(data):
-        with suppress(ValueError, RecursionError):
-            yield json.dumps(decoder.structure(data), ensure_ascii=False)
+    yield from decoded_texts(data, decoder)
     if "\\" in stored:
         yield _unescaped(stored)
         yield _with_usual_escapes(stored)

@@ -1,4 +1,4 @@
-r"""What a search looks for in records, as one line of text. Pure.
+r"""Tests records against a search, and describes the search in words. Pure.
 
 A text is literal unless a word of it has an operator. The table is also the dashboard's help.
 
@@ -11,9 +11,14 @@ A text is literal unless a word of it has an operator. The table is also the das
     header:trace          there is such a header; header:trace=1* compares it
     $.customer.id=42      a JSON field of the value; also != < <= > >= ~, or alone
     $.name=="Ann*"        exactly this JSON value
-    key:$.id=42           the same of the key
+    $.due<2026-01-31      a field that holds a time; also '2h ago'
+    timestamp>2h          the record's own timestamp is after this time
+    key:$.id=42           a JSON field of the key
     value=                the value is null or empty
-    !test                 '!' negates a term; all terms must hold
+    $.a=1 or not $.b=2    also and, and parentheses; terms side by side must all hold
+    !test                 '!' negates one term
+
+A test raises `Unexamined` if a part that it needs cannot be read, unless the other terms decide the result.
 """
 
 from __future__ import annotations
@@ -21,209 +26,289 @@ from __future__ import annotations
 import json
 import operator
 import re
-from collections.abc import Callable, Iterable, Iterator
-from itertools import groupby
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.records.decoding import PayloadDecoder
+from logctl.admin.listings.units import iso_time
+from logctl.admin.records.decoding import PayloadDecoder, is_text
 from logctl.admin.records.filters import Keep, matched_text
-from logctl.admin.records.literal_text import containing, literal_pattern
-from logctl.admin.records.record_fields import HEADER, KEY, RecordField, parse_field
-from logctl.common.errors import UsageError
+from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern
+from logctl.admin.records.record_fields import HEADER, KEY, VALUE
+from logctl.admin.records.schemas import SchemaUnavailable
+from logctl.admin.records.search_hints import exact_term as exact_term
+from logctl.admin.records.search_hints import hint_for
+from logctl.admin.records.search_syntax import search_tree
+from logctl.admin.records.search_terms import (
+    AllOf,
+    AnyOf,
+    FieldTerm,
+    Negation,
+    RegexTerm,
+    Term,
+    TextTerm,
+    TimestampTerm,
+    Unexamined,
+)
+from logctl.admin.records.search_tokens import ORDERS, STRING, SearchText, number_of
+from logctl.admin.records.text import Undecodable
 from logctl.common.patterns import text_matcher
 from logctl.wire.records import Record
 
-Structure = Callable[[bytes], Any]
-"""The JSON of a key or value as plain values. Raises ValueError for bytes that are none."""
-
-_FIELD: Final = (
-    r"""(?:key:|value:)?\$(?=[.\[=~<>!])(?:\[(?:'[^']*'|"[^"]*"|[^\]]*)\]|[^=~<>!\["\s])*"""
-    r"""|key:\$|value:\$|header:[^=~<>!"\s]+|(?:key|value)(?=[=~<>]|!=)"""
-)
-_STRING: Final = r'"(?:[^"\\]|\\.)*+"'
-_OPERAND: Final = r'"[^"]*"(?!\S)|\S*'
-_TERM: Final = re.compile(
-    rf"(?P<negated>!)?(?:(?P<field>{_FIELD})(?:==(?P<exact>{_STRING}|\S*)|(?P<sign>!=|>=|<=|=|>|<|~)(?P<operand>{_OPERAND}))?"
-    rf'|re:(?P<expression>{_OPERAND})|(?(negated)(?P<text>"[^"]*"|[^"\s]*)|(?!)))(?!\S)',
-    re.DOTALL,
-)
-_WORD: Final = re.compile(rf"(?:{_STRING}|\S)++", re.DOTALL)
-_PHRASES: Final = re.compile(r'(?:(?:"[^"]+"|[^][{}:,"\s]++)(?:\s+|$))++')
-_PHRASE: Final = re.compile(r'"([^"]+)"|([^"\s]+(?:\s+[^"\s]+)*)')
 _NO_SCHEMAS: Final = PayloadDecoder()
+_COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
+_NO_DOCUMENT: Final = object()
+_LONG_BYTES: Final = 8
+_EPOCH_UNITS: Final = ((1e17, 1e-6), (1e14, 1e-3), (1e11, 1), (1e8, 1000))
+"""The least number that counts nanoseconds, microseconds, milliseconds and seconds since 1970, and its unit in ms."""
 
 
 class SearchTerm(NamedTuple):
-    """`description`: the term in words. `marked`: a regular expression for what a view highlights; may be empty."""
+    """One of the terms that must all hold, in words."""
 
-    test: Keep
     description: str
-    marked: str = ""
 
 
 class RecordSearch:
-    """Called with a record, tells whether all terms hold. `hint`: advice for when nothing matches; may be empty."""
+    """Called with a record, returns whether the record matches. Raises Unexamined, and the error of a schema registry
+    that does not answer. `hint`: advice for when nothing matches; may be empty. `marks`: what a view highlights."""
 
-    def __init__(self, terms: list[SearchTerm], hint: str = "", decoder: PayloadDecoder = _NO_SCHEMAS) -> None:
+    def __init__(self, tree: Term, decoder: PayloadDecoder = _NO_SCHEMAS) -> None:
         self._described = decoder.described
-        self.terms = terms
-        self.hint = hint
-        self.description = " and ".join(term.description for term in terms)
-        self.marks = [re.compile(term.marked, re.IGNORECASE | re.DOTALL) for term in terms if term.marked]
+        self._test = _test_of(tree, _Documents(decoder))
+        self.tree = tree
+        self.description = describe(tree)
+        parts = tree.terms if isinstance(tree, AllOf) else ()
+        self.terms = [SearchTerm(text) for text in list(map(_enclosed, parts)) or [self.description]]
+        self.hint = hint_for(tree)
+        self.marks = [re.compile(mark, re.IGNORECASE | re.DOTALL) for mark in _marks(tree) if mark]
 
     def __call__(self, record: Record) -> bool:
-        record = self._described(record)
-        for term in self.terms:  # noqa: SIM110 - a generator would cost more than most tests
-            if not term.test(record):
-                return False
-        return True
+        try:
+            return self._test(self._described(record))
+        except SchemaUnavailable as error:
+            raise error.cause from None
 
 
-def parse_search(text: str, decoder: PayloadDecoder = _NO_SCHEMAS) -> RecordSearch | None:
-    """Return what the text looks for; None if that is nothing. Raises UsageError for a term that cannot be read."""
-    terms: list[SearchTerm] = []
-    for is_text, group in groupby(_words(text), lambda word: word.re is _WORD):
-        words = list(group)
-        if is_text:
-            terms += [_literal(phrase, decoder) for phrase in _phrases(text[words[0].start() : words[-1].end()])]
-        else:
-            terms += filter(None, (_operator_term(word, decoder) for word in words))
-    return RecordSearch(terms, _field_hint(text), decoder) if terms else None
+def parse_search(
+    text: str, decoder: PayloadDecoder = _NO_SCHEMAS, *, is_unfinished: bool = False, now_ms: int | None = None
+) -> RecordSearch | None:
+    """Return what the text looks for; None if that is nothing. Raises UsageError for a text that cannot be read.
+
+    `is_unfinished`: the text is being typed, so its end may be incomplete. `now_ms`: the time from which ages count.
+    """
+    tree = search_tree(SearchText(text, round(time.time() * 1000) if now_ms is None else now_ms, is_unfinished))
+    return None if tree is None else RecordSearch(tree, decoder)
 
 
-def _field_hint(text: str) -> str:
-    """Return advice to search by fields if the text is a JSON object, else an empty string."""
-    try:
-        document = json.loads(text)
-    except (ValueError, RecursionError):
-        return ""
-    if not isinstance(document, dict) or not document:
-        return ""
-    terms = [
-        exact_term(f"$.{name}", json.dumps(value, ensure_ascii=False))
-        for name, value in document.items()
-        if name.isidentifier() and name.isascii() and not isinstance(value, dict | list)
-    ]
-    example = " ".join(terms[:3]) or "$.customer.id=42"
-    return f"a JSON object matches only as a whole; to match some of its fields, search for {example}"
+def explained() -> Iterable[str]:
+    """The forms of a search with their meaning, a line each."""
+    assert __doc__ is not None
+    return [line[4:] for line in __doc__.splitlines() if line.startswith("    ")]
 
 
-def exact_term(field: str, value: str) -> str:
-    """Return the search for the records whose field has this JSON scalar."""
-    return f"{field}=={value}"
+# -- words -------------------------------------------------------------------------------------------------------------
 
 
-def _words(text: str) -> Iterator[re.Match[str]]:
-    """Yield matches of _TERM and _WORD. A text that begins or ends inside a string of JSON has no operators."""
-    position = 0
-    is_fragment = '"' in re.sub(_STRING, "", text) and not _TERM.match(text.lstrip())
-    while word := _WORD.search(text, position):
-        word = (not is_fragment and _TERM.match(text, word.start())) or word
-        position = word.end()
-        yield word
+def describe(term: Term) -> str:
+    """Return how a term was read, with parentheses around each combination inside another."""
+    if isinstance(term, AllOf | AnyOf):
+        return (" and " if isinstance(term, AllOf) else " or ").join(map(_enclosed, term.terms))
+    if isinstance(term, Negation):
+        return f"not {_enclosed(term.term)}"
+    if isinstance(term, TextTerm):
+        shown = re.sub(r"\s+", " ", term.text)
+        return f"the text '{shown}'"
+    if isinstance(term, RegexTerm):
+        return f"a match of /{term.pattern}/"
+    if isinstance(term, TimestampTerm):
+        return f"timestamp {term.sign} {_time_text(term.time_ms)}"
+    if not term.sign:
+        return f"a field {term.name}"
+    if term.time_ms is not None:
+        return f"{term.name} {term.sign} {_time_text(term.time_ms)}"
+    if term.sign in ("==", *ORDERS):
+        return f"{term.name} {term.sign} {term.operand}"
+    return f"{term.name} ~ /{term.operand}/" if term.sign == "~" else f"{term.name} {term.sign} '{term.operand}'"
 
 
-def _phrases(text: str) -> list[str]:
-    """Quotation marks around words only group the words; beside the punctuation of JSON they are searched too."""
-    if '"' in text and _PHRASES.fullmatch(text):
-        return [quoted or bare for quoted, bare in _PHRASE.findall(text)]
-    return [text.removesuffix("…") or text]  # a view ends a cut text with this character
+def _enclosed(term: Term) -> str:
+    return f"({describe(term)})" if isinstance(term, AllOf | AnyOf) else describe(term)
 
 
-def _unquoted(text: str) -> str:
-    return text[1:-1] if len(text) > 1 and text[0] == text[-1] == '"' and '"' not in text[1:-1] else text
+def _time_text(time_ms: int) -> str:
+    return iso_time(time_ms).replace(".000Z", "Z")
 
 
-def _literal(text: str, decoder: PayloadDecoder) -> SearchTerm:
-    shown = re.sub(r"\s+", " ", text)
-    return SearchTerm(containing(text, decoder), f"the text '{shown}'", literal_pattern(text).pattern)
+def _marks(term: Term) -> Iterator[str]:
+    """Yield regular expressions for what a matching record shows of the term."""
+    if isinstance(term, AllOf | AnyOf):
+        for inner in term.terms:
+            yield from _marks(inner)
+    elif isinstance(term, TextTerm):
+        yield literal_pattern(term.text).pattern
+    elif isinstance(term, RegexTerm):
+        yield term.pattern
+    elif isinstance(term, FieldTerm):
+        path = term.field.path
+        step = path.steps[-1].key if path and path.steps else None
+        if isinstance(step, str):
+            yield rf'"{re.escape(step)}"\s*:\s*(?:{STRING}|[^][{{}},\s]*)'
+        elif term.sign in ("=", "=="):
+            yield re.escape(term.operand.strip('"*'))
 
 
-def _operator_term(word: re.Match[str], decoder: PayloadDecoder) -> SearchTerm | None:
-    """Return None for a lone '!', behind which more is being typed."""
-    if word["field"]:
-        term = _field_term(word, decoder)
-    elif word["expression"] is not None:
-        pattern = _expression(_unquoted(word["expression"]), re.IGNORECASE)
-        term = SearchTerm(_anywhere(pattern), f"a match of /{pattern.pattern}/", pattern.pattern)
-    elif word["text"]:
-        term = _literal(_unquoted(word["text"]), decoder)
-    else:
-        return None
-    return SearchTerm(lambda record: not term.test(record), f"not {term.description}") if word["negated"] else term
+# -- tests -------------------------------------------------------------------------------------------------------------
 
 
-def _field_term(word: re.Match[str], decoder: PayloadDecoder) -> SearchTerm:
-    name, field = word["field"], parse_field(word["field"])
-    sign, operand = ("==", word["exact"]) if word["exact"] is not None else (word["sign"] or "", word["operand"] or "")
-    if operand.startswith('"') and operand.count('"') == 1 and sign != "~":
-        raise UsageError("a quotation mark is not closed in the search text")
-    operand = operand if sign == "==" else _unquoted(operand)
-    step = field.path.steps[-1].key if field.path and field.path.steps else None
-    if isinstance(step, str):
-        marked = rf'"{re.escape(step)}"\s*:\s*(?:{_STRING}|[^][{{}},\s]*)'
-    else:
-        marked = re.escape(_unquoted(operand).strip("*")) if sign in ("=", "==") else ""
-    shown = operand if sign in ("==", *_COMPARISONS) else f"/{operand}/" if sign == "~" else f"'{operand}'"
-    description = f"{name} {sign} {shown}" if sign else f"a field {name}"
-    return SearchTerm(_compared(field, sign, operand, decoder.structure), description, marked)
+class _Documents:
+    """Parses keys and values. The last document is kept, because the terms of a search look at the same value."""
+
+    def __init__(self, decoder: PayloadDecoder) -> None:
+        self.decoder = decoder
+        self._last: tuple[bytes | None, Any] = None, None
+
+    def of(self, data: bytes, part: str) -> Any:
+        """Return the JSON of a key or value, or _NO_DOCUMENT for plain text, which has no fields. Raises Unexamined and
+        SchemaUnavailable."""
+        last, document = self._last
+        if last is not data:
+            document = self._parsed(data, part)
+            self._last = data, document
+        return document
+
+    def _parsed(self, data: bytes, part: str) -> Any:
+        _check_decoded(data, part)
+        try:
+            return self.decoder.structure(data)
+        except SchemaUnavailable:
+            raise
+        except RecursionError:
+            raise Unexamined(f"the {part} is nested too deeply") from None
+        except ValueError as error:
+            if self.decoder.has_schema(data):
+                raise Unexamined(f"the {part} was not decoded: {error}") from None
+            if not is_text(data, len(data)):
+                raise Unexamined(f"the {part} is binary, and no schema or format describes it") from None
+            if data.removeprefix(b"\xef\xbb\xbf").lstrip()[:1] == b"{":
+                raise Unexamined(f"the {part} is not valid JSON") from None
+            return _NO_DOCUMENT
 
 
-def _expression(pattern: str, flags: int = 0) -> re.Pattern[str]:
-    try:
-        return re.compile(pattern, flags | re.DOTALL)
-    except re.error as error:
-        raise UsageError(f"{pattern!r} is not a regular expression: {error}") from None
+def _check_decoded(data: bytes | None, part: str) -> None:
+    if isinstance(data, Undecodable):
+        raise Unexamined(f"the {part} was not decoded: {data.reason}")
 
 
-def _anywhere(pattern: re.Pattern[str]) -> Keep:
+def _test_of(term: Term, documents: _Documents) -> Keep:
+    if isinstance(term, AllOf | AnyOf):
+        return _combined([_test_of(inner, documents) for inner in term.terms], deciding=isinstance(term, AnyOf))
+    if isinstance(term, Negation):
+        negated = _test_of(term.term, documents)
+        return lambda record: not negated(record)
+    if isinstance(term, TextTerm):
+        return _anywhere(containing(term.text, documents.decoder), documents)
+    if isinstance(term, RegexTerm):
+        return _anywhere(_matching(re.compile(term.pattern, re.IGNORECASE | re.DOTALL), documents.decoder), documents)
+    if isinstance(term, TimestampTerm):
+        return _timed(term)
+    return _compared(term, documents)
+
+
+def _combined(tests: Sequence[Keep], *, deciding: bool) -> Keep:
+    """Return the test that gives `deciding` as soon as one of the tests does, even if another cannot be made."""
+
     def test(record: Record) -> bool:
-        parts = [record.key, record.value, *(value for _, value in record.headers)]
-        return any(data is not None and pattern.search(matched_text(data)) is not None for data in parts)
+        doubt = None
+        for inner in tests:
+            try:
+                if inner(record) == deciding:
+                    return deciding
+            except Unexamined as error:
+                doubt = error
+        if doubt is not None:
+            raise doubt
+        return not deciding
 
     return test
 
 
-def _compared(field: RecordField, sign: str, operand: str, structure: Structure) -> Keep:
-    if sign == "==" and field.path is None and not operand.startswith('"'):
-        operand = json.dumps(operand)  # a whole key, value or header is text
-    holds = _comparison(sign, operand)
+def _anywhere(finds: Keep, documents: _Documents) -> Keep:
+    """Return the test of a text, which is no miss in a record that should have been decoded and was not. A number of
+    eight bytes usually begins like a schema id, and so does not count."""
+
+    def test(record: Record) -> bool:
+        if finds(record):
+            return True
+        _check_decoded(record.key, KEY)
+        _check_decoded(value := record.value, VALUE)
+        if value is not None and len(value) != _LONG_BYTES and documents.decoder.has_schema(value):
+            documents.of(value, VALUE)
+        return False
+
+    return test
+
+
+def _matching(pattern: re.Pattern[str], decoder: PayloadDecoder) -> Keep:
+    def is_in(data: bytes | None) -> bool:
+        if data is None:
+            return False
+        return any(pattern.search(text) for text in (matched_text(data), *decoded_texts(data, decoder)))
+
+    return lambda record: is_in(record.key) or is_in(record.value) or any(is_in(data) for _, data in record.headers)
+
+
+def _timed(term: TimestampTerm) -> Keep:
+    compare = _COMPARISONS[term.sign]
+
+    def test(record: Record) -> bool:
+        if record.timestamp < 0:
+            raise Unexamined("the record has no timestamp")
+        return bool(compare(record.timestamp, term.time_ms))
+
+    return test
+
+
+def _compared(term: FieldTerm, documents: _Documents) -> Keep:
+    field, path = term.field, term.field.path
+    holds = _comparison(term)
     if field.part == HEADER:
         return lambda record: any(
-            name == field.header and (not sign or holds(None if value is None else matched_text(value)))
+            name == field.header and holds(None if value is None else matched_text(value))
             for name, value in record.headers
         )
-
-    def data_of(record: Record) -> bytes | None:
-        return record.key if field.part == KEY else record.value
-
-    path = field.path
-    if path is None:
-        return lambda record: holds(None if (data := data_of(record)) is None else matched_text(data))
+    data_of = operator.attrgetter(field.part)
 
     def test(record: Record) -> bool:
         data = data_of(record)
-        if data is None:
+        if path is None:
+            if term.operand:
+                _check_decoded(data, field.part)
+            return holds(None if data is None else matched_text(data))
+        if data is None or (document := documents.of(data, field.part)) is _NO_DOCUMENT:
             return False
-        try:
-            return any(not sign or holds(value) for value in path.found(structure(data)))
-        except (ValueError, RecursionError):
-            return False
+        return any(map(holds, path.found(document)))
 
     return test
 
 
-def _comparison(sign: str, operand: str) -> Callable[[Any], bool]:
-    """A test of a value: text, or a value of JSON."""
+def _comparison(term: FieldTerm) -> Callable[[Any], bool]:
+    """Return the test of a value, which is text or a value of JSON."""
+    sign, operand = term.sign, term.operand
     if sign == "~":
-        search = _expression(operand).search
+        search = re.compile(operand, re.DOTALL).search
         return lambda value: value is not None and search(_written(value)) is not None
     if sign == "==":
-        return _identical(operand)
+        is_json = term.field.path is not None or operand.startswith('"')
+        return _identical(operand if is_json else json.dumps(operand))  # a whole key, value or header is text
     if sign in ("=", "!="):
         equal = _equal(operand)
         return equal if sign == "=" else lambda value: not equal(value)
-    if sign:
+    if term.time_ms is not None:
+        compare, limit_ms = _COMPARISONS[sign], term.time_ms
+        return lambda value: value not in (None, "") and compare(_time_ms(value, term.name), limit_ms)
+    if sign and operand:
         return _ordered(sign, operand)
     return lambda value: True
 
@@ -241,7 +326,7 @@ def _equal(operand: str) -> Callable[[Any], bool]:
     if not operand:
         return lambda value: value is None or value == ""
     matches = text_matcher(operand)
-    number = _number(operand)
+    number = number_of(operand)
 
     def equal(value: Any) -> bool:
         if isinstance(value, int | float) and not isinstance(value, bool) and number is not None:
@@ -252,40 +337,29 @@ def _equal(operand: str) -> Callable[[Any], bool]:
 
 
 def _ordered(sign: str, operand: str) -> Callable[[Any], bool]:
-    limit = _number(operand)
-    if limit is None:
-        if operand:
-            hint = f"write a number after '{sign}' in the search text"
-            raise UsageError(f"the search value {operand!r} is not a number", hint)
-        return lambda value: True  # more is being typed
-    compare = _COMPARISONS[sign]
+    compare, limit = _COMPARISONS[sign], number_of(operand)
 
     def holds(value: Any) -> bool:
-        number = _number(value) if isinstance(value, str) else value
+        number = number_of(value) if isinstance(value, str) else value
         return isinstance(number, int | float) and not isinstance(number, bool) and compare(number, limit)
 
     return holds
 
 
-_COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
-
-
-def _number(text: str) -> float | None:
+def _time_ms(value: Any, name: str) -> float:
+    """Return the time of a field in ISO 8601, which is UTC without a zone, or of a number since 1970, whose size shows
+    its unit. Raises Unexamined for another value."""
+    number = number_of(value) if isinstance(value, str) else value
+    if isinstance(number, int | float) and not isinstance(number, bool):
+        for least, unit_ms in _EPOCH_UNITS:
+            if least <= number < 1e20:
+                return number * unit_ms
     try:
-        return int(text)
-    except ValueError:
-        pass
-    try:
-        return float(text)
-    except ValueError:
-        return None
+        moment = datetime.fromisoformat(value)
+        return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp() * 1000
+    except (TypeError, ValueError, OverflowError):
+        raise Unexamined(f"{name} is not a time in ISO 8601, or a number since 1970") from None
 
 
 def _written(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-
-
-def explained() -> Iterable[str]:
-    """The forms of a search with their meaning, a line each."""
-    assert __doc__ is not None
-    return [line[4:] for line in __doc__.splitlines() if line.startswith("    ")]

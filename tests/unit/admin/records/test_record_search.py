@@ -30,7 +30,7 @@ RECORD = Record(7, 0, b"order-42", VALUE, (("trace", b"t1"), ("none", None)))
         "header:trace=t*", "header:none=", "$.id=42", "$.id>41 $.id<=42", "$.customer.name=Ann*",
         "$.customer.tags[0]=new", "$.customer.tags[-1]=vip", "$..name~Lee", "$.paid=true", "$.note=null",
         "$.customer['name']", "$.id!=41",
-        "$.total=1.5", "!bob", "!$.absent", "!", "$.id>",
+        "$.total=1.5", "!bob", "!$.absent", "!",
     ],
 )  # fmt: skip
 def test_a_search_finds_the_record(text: str) -> None:

@@ -1,0 +1,49 @@
+"""Advice for a search without a match, where the search was probably meant in another way. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+
+from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Term, TextTerm
+
+
+def exact_term(field: str, value: str) -> str:
+    """Return the search for the records whose field has this JSON scalar."""
+    return f"{field}=={value}"
+
+
+def hint_for(term: Term) -> str:
+    """Return the advice for the first term that has any, or ''."""
+    if isinstance(term, AllOf | AnyOf):
+        return next(filter(None, map(hint_for, term.terms)), "")
+    if isinstance(term, TextTerm):
+        return _object_hint(term.text) or _text_hint(term.text)
+    if isinstance(term, FieldTerm) and term.sign == "=" and re.fullmatch(r"\d{4}-\d\d-\d\d", term.operand):
+        return f"for any time of that day, search for {term.name}={term.operand}*"
+    return ""
+
+
+def _text_hint(text: str) -> str:
+    if found := re.fullmatch(r"\.?([A-Za-z_][\w.]*)\s*(==|!=|>=|<=|=|>|<)\s*(\S.*)", text):
+        return f"a JSON field begins with $, as in $.{found[1]}{found[2]}{found[3]}"
+    if found := re.fullmatch(r"""([^"']+?) (and|or) ([^"']+)""", text, re.IGNORECASE):
+        return f'to combine two texts, quote them: "{found[1]}" {found[2].lower()} "{found[3]}"'
+    return ""
+
+
+def _object_hint(text: str) -> str:
+    """Return advice to search by fields if the text is a JSON object."""
+    try:
+        document = json.loads(text)
+    except (ValueError, RecursionError):
+        return ""
+    if not isinstance(document, dict) or not document:
+        return ""
+    terms = [
+        exact_term(f"$.{name}", json.dumps(value, ensure_ascii=False))
+        for name, value in document.items()
+        if name.isidentifier() and name.isascii() and not isinstance(value, dict | list)
+    ]
+    example = " ".join(terms[:3]) or "$.customer.id=42"
+    return f"a JSON object matches only as a whole; to match some of its fields, search for {example}"
