@@ -252,7 +252,7 @@ class Brokers(ResourceView):
             found = [{**item, "state": "unknown", "controller": None} for item in found]
         cordoned = {volume["name"] for volume in self.store.items(VOLUMES.name) if volume.get("cordoned")}
         found = [
-            {**item, "state": "cordoned"} if item["state"] == "running" and item["name"] in cordoned else item
+            {**item, "state": "cordoned"} if item["name"] in cordoned and item["state"] == "running" else item
             for item in found
         ]
         there = {item["name"] for item in found}
