@@ -338,6 +338,7 @@ def _equal(operand: str) -> Callable[[Any], bool]:
 
 def _ordered(sign: str, operand: str) -> Callable[[Any], bool]:
     compare, limit = _COMPARISONS[sign], number_of(operand)
+    assert limit is not None
 
     def holds(value: Any) -> bool:
         number = number_of(value) if isinstance(value, str) else value

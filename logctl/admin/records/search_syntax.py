@@ -33,7 +33,9 @@ _MAX_DEPTH: Final = 50
 def search_tree(search: SearchText) -> Term | None:
     """Return what the text looks for; None if that is nothing. Raises UsageError with the position of a fault."""
     tokens = _tokens(search)
-    if all(token.kind in ("word", "phrase") for token in tokens):
+    has_terms = any(token.kind == "term" for token in tokens)
+    is_cut_off = bool(tokens) and (tokens[0].kind in ("and", "or") or tokens[-1].kind in ("and", "or", "not"))
+    if (is_cut_off and not has_terms) or all(token.kind in ("word", "phrase") for token in tokens):
         return _all_of(_texts(search.text.strip())) if tokens else None
     _refuse_doubtful(search, tokens)
     return _Parser(search, tokens).whole()

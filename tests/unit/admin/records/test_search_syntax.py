@@ -58,6 +58,7 @@ def test_the_reading_of_operators(text, reading):
     [
         "not found", "terms and conditions", "to be or not to be", "f(x) (null)", "(a or b)", "can't or won't",
         "the value = 5 is wrong", "timestamp=1700000000", "'name': 'Ann'", "a) b", "or",
+        '"note": "cats" or',
     ],
 )  # fmt: skip
 def test_prose_is_one_text(text):
