@@ -310,9 +310,7 @@ class _CopyRun:
             if copy["group"]:
                 parts.append("records written since the copy began wait for the next run")
         elif not self._count and any(copy["filters"].values()):
-            parts.append(
-                f"no record matches {' and '.join(plain_filters(copy['filters']).pattern_words()) or 'the filters'}"
-            )
+            parts.append(f"no record matches {plain_filters(copy['filters']).description() or 'the filters'}")
         return "; ".join(parts)
 
     def _refusal(self, refused: RefusedRecord) -> LogctlError:

@@ -2,18 +2,28 @@
 
 Shell patterns must match the whole of a key or header value, regular expressions anywhere in it. Bytes that are not
 UTF-8 take part as they are: each stands for a character that matches '?' and '.' and nothing else.
+
+A filter raises Unexamined for a key or value that should have been decoded, unless another filter rules the record out.
 """
 
 from __future__ import annotations
 
+import fnmatch
 import re
-from collections.abc import Callable, Iterable
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
 
+from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField
+from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined
+from logctl.admin.records.text import Undecodable
 from logctl.common.errors import UsageError
 from logctl.common.patterns import regex_hint, text_matcher
 from logctl.common.regex_spelling import looks_like_regex, must_be_regex, shell_spelling
 from logctl.wire.records import Record
+
+if TYPE_CHECKING:
+    from logctl.admin.records.search import RecordSearch
 
 Keep = Callable[[Record], bool]
 """Is this record wanted?"""
@@ -22,16 +32,21 @@ Matches = Callable[[str], object]
 
 
 class Filters(NamedTuple):
-    """What a wanted record is like; every filter that is given must hold. `headers` are 'name' (there is one) or
-    'name=PATTERN' (one of that name matches). `inverted`: the records that are not like that."""
+    """What a wanted record is like; every filter that is given must hold. `key`: a pattern, or several of which one
+    must match. `headers` are 'name' (there is one) or 'name=PATTERN' (one of that name matches). `inverted`: the records
+    that are not like that."""
 
-    key: str | None = None
+    key: str | Sequence[str] | None = None
     key_regex: str | None = None
     value_regex: str | None = None
     headers: tuple[str, ...] = ()
     tombstones: bool = False
     inverted: bool = False
-    search: Keep | None = None
+    search: RecordSearch | None = None
+
+    @property
+    def keys(self) -> Sequence[str]:
+        return [self.key] if isinstance(self.key, str) else self.key or ()
 
     def keep(self) -> Keep | None:
         """The filter as a function; None when nothing is filtered. Raises UsageError for an expression that does not
@@ -41,30 +56,64 @@ class Filters(NamedTuple):
             if self.inverted:
                 raise UsageError("--invert needs a record filter", "filter by --key, --grep, --header or --tombstones")
             return None
-        if self.inverted:
-            return lambda record: not all(test(record) for test in tests)
-        return tests[0] if len(tests) == 1 else lambda record: all(test(record) for test in tests)
+        test = tests[0] if len(tests) == 1 else partial(_all_hold, tests)
+        return (lambda record: not test(record)) if self.inverted else test
+
+    def tree(self) -> Term | None:
+        """Return the term of a search that selects the same records; None when nothing is filtered."""
+        terms: list[Term] = [Negation(FieldTerm(VALUE, RecordField(VALUE), "~"))] if self.tombstones else []
+        if keys := tuple(_pattern_term(KEY, RecordField(KEY), pattern) for pattern in self.keys):
+            terms.append(keys[0] if len(keys) == 1 else AnyOf(keys))
+        for part, regex in ((KEY, self.key_regex), (VALUE, self.value_regex)):
+            if regex is not None:
+                terms.append(FieldTerm(part, RecordField(part), "~", regex))
+        for text in self.headers:
+            name, equals, pattern = text.partition("=")
+            named = f"header:{name}", RecordField(HEADER, name)
+            terms.append(_pattern_term(*named, pattern) if equals else FieldTerm(*named))
+        if self.search is not None:
+            terms.append(self.search.tree)
+        if not terms:
+            return None
+        term = terms[0] if len(terms) == 1 else AllOf(tuple(terms))
+        return Negation(term) if self.inverted else term
+
+    def description(self) -> str:
+        """Return the filters in words; empty when nothing is filtered."""
+        words = [*self._pattern_words(), *["--tombstones"] * self.tombstones]
+        if self.search is not None:
+            has_choice = words and isinstance(self.search.tree, AnyOf)
+            words.insert(0, f"({self.search.description})" if has_choice else self.search.description)
+        text = " and ".join(words)
+        if not self.inverted:
+            return text
+        is_compound = isinstance(self._replace(inverted=False).tree(), AllOf | AnyOf)
+        return f"anything but ({text})" if is_compound else f"anything but {text}"
 
     def warnings(self) -> Iterable[str]:
         """Yield a sentence for each regular expression in place of a shell pattern of inverted filters. These keep
-        every record if nothing matches; other reads without a match end with `pattern_words`."""
-        for option, text in (("--key", self.key or ""), *(("--header", text) for text in self.headers)):
+        every record if nothing matches; other reads show the advice in their `description`."""
+        for option, text in (*(("--key", key) for key in self.keys), *(("--header", text) for text in self.headers)):
             if self.inverted and must_be_regex(_pattern_of(option, text)):
                 yield f"{option} {text}: {_hint(option, text)}"
 
-    def pattern_words(self) -> Iterable[str]:
-        """Yield each pattern that a wanted record must match, with its option."""
-        given = [("--key", self.key), ("--key-regex", self.key_regex), ("--value-regex", self.value_regex)]
-        for option, pattern in () if self.inverted else (*given, *(("--header", text) for text in self.headers)):
+    def _pattern_words(self) -> Iterable[str]:
+        def words(option: str, pattern: str) -> str:
+            hint = "" if self.inverted else _hint(option, pattern)
+            return f"{option} {pattern} ({hint})" if hint else f"{option} {pattern}"
+
+        if keys := [words("--key", key) for key in self.keys]:
+            yield keys[0] if len(keys) == 1 else f"({' or '.join(keys)})"
+        given = [("--key-regex", self.key_regex), ("--value-regex", self.value_regex)]
+        for option, pattern in (*given, *(("--header", text) for text in self.headers)):
             if pattern is not None:
-                hint = _hint(option, pattern)
-                yield f"{option} {pattern} ({hint})" if hint else f"{option} {pattern}"
+                yield words(option, pattern)
 
     def _tests(self) -> Iterable[Keep]:
         if self.tombstones:
             yield lambda record: record.value is None
-        if self.key is not None:
-            yield _of_key(text_matcher(self.key))
+        if matchers := list(map(text_matcher, self.keys)):
+            yield _of_key(matchers[0] if len(matchers) == 1 else lambda key: any(test(key) for test in matchers))
         if self.key_regex is not None:
             yield _of_key(_expression("--key-regex", self.key_regex))
         if self.value_regex is not None:
@@ -73,6 +122,26 @@ class Filters(NamedTuple):
             yield _of_headers(text)
         if self.search is not None:
             yield self.search
+
+
+def _all_hold(tests: Sequence[Keep], record: Record) -> bool:
+    doubt = None
+    for test in tests:
+        try:
+            if not test(record):
+                return False
+        except Unexamined as error:
+            doubt = doubt or error
+    if doubt is not None:
+        raise doubt
+    return True
+
+
+def _pattern_term(name: str, field: RecordField, pattern: str) -> FieldTerm:
+    """In a search, '=' also finds null by an empty pattern and by the text 'null', which a filter does not."""
+    if pattern and not text_matcher(pattern)("null"):
+        return FieldTerm(name, field, "=", pattern)
+    return FieldTerm(name, field, "~", rf"\A(?:{fnmatch.translate(pattern)}|{re.escape(pattern)})\Z")
 
 
 def _pattern_of(option: str, text: str) -> str:
@@ -104,12 +173,18 @@ def matched_text(data: bytes) -> str:
     return data.decode("utf-8", "surrogateescape")
 
 
+def _examined_text(data: bytes, part: str) -> str:
+    if isinstance(data, Undecodable):
+        raise Unexamined(f"the {part} was not decoded: {data.reason}")
+    return data.decode("utf-8", "surrogateescape")
+
+
 def _of_key(matches: Matches) -> Keep:
-    return lambda record: record.key is not None and bool(matches(matched_text(record.key)))
+    return lambda record: record.key is not None and bool(matches(_examined_text(record.key, KEY)))
 
 
 def _of_value(matches: Matches) -> Keep:
-    return lambda record: record.value is not None and bool(matches(matched_text(record.value)))
+    return lambda record: record.value is not None and bool(matches(_examined_text(record.value, VALUE)))
 
 
 def _of_headers(text: str) -> Keep:

@@ -13,7 +13,8 @@ string stands for its own JSON text, and its numbers keep their digits (files/ex
 A value that a schema decoded is its JSON document, beside "value_schema_id" and, for Protobuf, "value_message";
 likewise a key. Beside a schema id, null is an encoded null and no tombstone. "value_encoding": "avro-json" marks a
 document in Avro's own JSON encoding. "value_needs_schema": true stands in place of the id where a schema file decoded
-the value or a mask changed the value. Such a line is read back only with a schema.
+the value or a mask changed the value. Such a line is read back only with a schema. The encodings "msgpack" and "cbor"
+stand beside a document, and "display" beside a document from which the stored data cannot be made again.
 """
 
 from __future__ import annotations
@@ -36,10 +37,11 @@ _AVRO_JSON: Final = "avro-json"
 
 class DecodedJson(bytes):
     """The JSON text of a key or value that has a schema. `message`: the name of its Protobuf message.
-    `document`: the parsed text, where a codec made it. `needs_schema`: a schema decoded the stored data."""
+    `document`: the parsed text, where a codec made it. `needs_schema`: a schema decoded the stored data.
+    `form`: the encoding of a document that a format decoded."""
 
     schema_id: int | None = None
-    message = ""
+    message = form = ""
     document: Any = None
     is_avro_json = False
     needs_schema = False
@@ -271,6 +273,8 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
 def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
     value = item.get(name)
     encoding = item.get(f"{name}_encoding")
+    if encoding in ("msgpack", "cbor", "display") and name in item:
+        return _document_bytes(value, encoding, f"line {number}: the {name}")
     if value is None:
         return None
     if encoding is None:
@@ -285,6 +289,18 @@ def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
         return ExactBytes(decode(value))
     except ValueError as error:
         raise UsageError(f"line {number}: the {name} is not valid {encoding}: {error}") from None
+
+
+def _document_bytes(document: Any, encoding: str, subject: str) -> ExactBytes:
+    from logctl.admin.records.document_formats import DISPLAY, document_bytes
+
+    if encoding == DISPLAY:
+        hint = "export the stored bytes with --key-format base64 --value-format base64, or use `logctl record copy`"
+        raise UsageError(f"{subject} was decoded for display, and its stored bytes cannot be made from it", hint)
+    try:
+        return ExactBytes(document_bytes(_json_of(document), encoding))
+    except ValueError as error:
+        raise UsageError(f"{subject} cannot be written as {encoding}: {error}") from None
 
 
 def _json_of(value: Any) -> bytes:
@@ -376,8 +392,8 @@ def _decoded_fields(name: str, value: DecodedJson) -> dict[str, Any]:
     from logctl.common.files import exact_json
 
     fields = {name: exact_json.loads(value.decode())}
-    if value.is_avro_json:
-        fields[f"{name}_encoding"] = _AVRO_JSON
+    if value.is_avro_json or value.form:
+        fields[f"{name}_encoding"] = value.form or _AVRO_JSON
     return fields
 
 
@@ -551,29 +567,6 @@ def _csv_cell(text: str) -> str:
     if any(sign in text for sign in ',"\n\r'):
         return '"' + text.replace('"', '""') + '"'
     return text
-
-
-def as_yaml(forms: Forms) -> Writer:
-    """A writer of YAML: each record an entry of one long list."""
-    import yaml
-
-    from logctl.common.files.exact_json import Number
-
-    class Dumper(yaml.SafeDumper):
-        """The safe one, which writes numbers of JSON as they stand there."""
-
-    def number(dumper: Dumper, value: Number) -> yaml.ScalarNode:
-        kind = "int" if _WHOLE.fullmatch(value.encoded_json) else "float"
-        return dumper.represent_scalar(f"tag:yaml.org,2002:{kind}", value.encoded_json)
-
-    Dumper.add_representer(Number, number)
-
-    def entry(topic: str, partition: int, record: Record) -> bytes:
-        item = as_item(topic, partition, record, forms)
-        text: str = yaml.dump([item], Dumper=Dumper, sort_keys=False, allow_unicode=True, default_flow_style=False)
-        return text.encode("utf-8", "backslashreplace")
-
-    return entry
 
 
 def raw() -> BatchWriter:

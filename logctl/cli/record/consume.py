@@ -338,7 +338,7 @@ def _filtered(session: Session, search: str | None, *fields: Any) -> tuple[Keep 
     keep = filters._replace(search=terms).keep()
     for sentence in filters.warnings():
         session.front_end.warn(sentence)
-    return keep, " and ".join(filter(None, (words, *filters.pattern_words())))
+    return keep, " and ".join(filter(None, (words, filters.description())))
 
 
 def _decoded_parts(
@@ -498,7 +498,9 @@ def _printed(
             text.one_by_one(text.as_csv(null, chosen)), text.SHARED_CSV_TITLES if is_shared else text.CSV_TITLES
         )
     if form is RecordForm.YAML:
-        return Printed(text.one_by_one(text.as_yaml(chosen)))
+        from logctl.admin.records.yaml_text import as_yaml
+
+        return Printed(text.one_by_one(as_yaml(chosen)))
     if form is RecordForm.JSON:
         return Printed(text.one_by_one(partial(text.as_json, forms=chosen)), counted_as_json=True)
     return Printed(text.raw() if form is RecordForm.RAW else text.values(null, chosen.value))

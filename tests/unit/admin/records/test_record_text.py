@@ -15,7 +15,6 @@ from logctl.admin.records.text import (
     Forms,
     LineFormat,
     as_json,
-    as_yaml,
     in_form,
     one_by_one,
     parse_json,
@@ -23,6 +22,7 @@ from logctl.admin.records.text import (
     unescape,
     values,
 )
+from logctl.admin.records.yaml_text import as_yaml
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 

@@ -1,0 +1,97 @@
+"""The selection of records for the shell, copies and the dashboard: the decoding of `reading.py`, then the filters.
+
+A record is a match, a miss, or unexamined: a filter needs a part of the record that cannot be read. Inverting the
+filters swaps only matches and misses.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.listings.wording import counted
+from logctl.admin.records.filters import Filters
+from logctl.admin.records.search import parse_search
+from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, RegexTerm, Term, TextTerm
+
+if TYPE_CHECKING:
+    from logctl.admin.records.reading import RecordReading
+    from logctl.wire.records import Record
+
+SKIP_OPTION: Final = "--skip-unreadable"
+FORMAT_ADVICE: Final = "if the data has another format, name it with --value-format, --schema-file or --registry"
+_EXAMPLES: Final = 3
+_NO_FILTERS: Final = Filters()
+
+
+class RecordSelection:
+    """`now_ms`: the time to which '2h ago' refers. `is_unfinished`: the search is being typed. Raises UsageError.
+
+    `keep` tests a prepared record, and raises as `selected`; None without filters. `tree`: all filters and the search
+    as one term. `description`: the same in words."""
+
+    def __init__(
+        self,
+        reading: RecordReading,
+        filters: Filters = _NO_FILTERS,
+        search: str | None = None,
+        *,
+        now_ms: int | None = None,
+        is_unfinished: bool = False,
+    ) -> None:
+        self.reading = reading
+        self.search = (
+            parse_search(search, reading.decoder, is_unfinished=is_unfinished, now_ms=now_ms) if search else None
+        )
+        self.filters = filters._replace(search=self.search)
+        self.keep = self.filters.keep()
+        self.tree = self.filters.tree()
+        self.description = self.filters.description()
+        self._searched_parts = frozenset(_decoded_parts(self.tree, reading.masked is not None))
+
+    def prepared(self, topic: str, stored: Record) -> Record:
+        """Return the record as `keep` needs it. Raises the registry's error if the filters need the registry."""
+        record = self.reading.prepared(topic, stored)
+        if self._searched_parts and self.reading.may_hide_registry_fault:
+            self.reading.require_registry(stored, record, self._searched_parts)
+        return record
+
+    def is_plain(self, topic: str) -> bool:
+        """Whether `prepared` has nothing to do for the topic."""
+        return self.reading.is_plain(topic) and not (self._searched_parts and self.reading.may_hide_registry_fault)
+
+    def selected(self, topic: str, stored: Record) -> Record | None:
+        """Return the prepared record if it matches, else None. Raises Unexamined, and the registry's errors."""
+        record = self.prepared(topic, stored)
+        return record if self.keep is None or self.keep(record) else None
+
+
+def _decoded_parts(term: Term | None, is_masked: bool) -> Iterator[str]:
+    """Yield the parts that the term sees through their schemas. Masks for fields decode a part for every term."""
+    if isinstance(term, Negation):
+        yield from _decoded_parts(term.term, is_masked)
+    elif isinstance(term, AllOf | AnyOf):
+        for inner in term.terms:
+            yield from _decoded_parts(inner, is_masked)
+    elif isinstance(term, FieldTerm):
+        if term.field.part != "header" and (is_masked or term.field.path is not None):
+            yield term.field.part
+    elif isinstance(term, TextTerm) or (is_masked and isinstance(term, RegexTerm)):
+        yield from ("key", "value")
+
+
+class UnexaminedRecords:
+    """Counts the records that could not be examined, and keeps the first few."""
+
+    def __init__(self, count: int = 0, examples: list[str] | None = None) -> None:
+        self.count = count
+        self.examples = examples or []
+
+    def add(self, topic: str, partition: int, offset: int, reason: str) -> None:
+        self.count += 1
+        if len(self.examples) < _EXAMPLES:
+            self.examples.append(f"{topic}:{partition} offset {offset} ({reason})")
+
+    def sentence(self) -> str:
+        more = f", and {self.count - len(self.examples):,} more" if self.count > len(self.examples) else ""
+        return f"{counted(self.count, 'record')} could not be examined: {', '.join(self.examples)}{more}"
