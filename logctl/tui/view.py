@@ -83,6 +83,10 @@ class ResourceView:
         """What the screen is about, in the breadcrumbs."""
         return f"{self.title} {self.argument}".rstrip()
 
+    def extents(self) -> Sequence[str]:
+        """Which part of the data the rows come from, for the title: forms from the longest to the shortest."""
+        return ()
+
     def sources(self) -> Sequence[PolledSource]:
         """What is read while the view is shown; the first has the rows."""
         return ()

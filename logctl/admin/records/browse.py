@@ -9,8 +9,9 @@ the next one again and again while it grows; nothing is kept between calls, and 
 Towards the beginning a page is read in portions, each forwards and put in front of the last. The first portions are
 small, so that something is there at once, and the later ones as large as the size of the records allows.
 
-How far a search is, is counted in offsets: of all that will be looked at, the number is known at the beginning, and at
-the end every one is covered, however many records there were.
+A page's progress counts offsets, and only those of whole portions, so that the counts of a stopped search agree with
+its records. A page lists every match of [low, high). The progress may cover more: `rest` counts the matches that a full
+page has no room for, and `follow` keeps the counts of the records that it drops.
 
 Reading has no group and commits nothing. Records of a partition keep their order; partitions are merged by time.
 
@@ -23,11 +24,13 @@ ends with TopicRecreated when the id changes, and `read_again` compares the reco
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from heapq import merge
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.records.fast_search import prefilter
+from logctl.admin.records.masks import MASK
+from logctl.admin.records.search_terms import Unexamined
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.consuming.span_reader import Notice
 from logctl.client.consuming.time_search import resolve
@@ -38,12 +41,17 @@ from logctl.common.errors import Cancelled, OperationFailed
 from logctl.common.times import seconds_hint
 from logctl.wire.records import Record as Record  # the dashboard imports nothing from `wire`
 
+if TYPE_CHECKING:
+    from logctl.admin.records.selection import RecordSelection
+
 PAGE_RECORDS: Final = 500
 """A page has at least so many records, where there are so many."""
 PAGE_BYTES_MAX: Final = 64 << 20
 CUT_BYTES: Final = 1024
 FOLLOWED_RECORDS: Final = 2000
 """While new records are followed, so many of the last ones are kept."""
+LISTED_MATCHES: Final = 5000
+"""A search of the whole topic lists at least so many matches, and counts the others."""
 _FIRST_OFFSETS: Final = 20
 _CONTEXT_RECORDS: Final = 3
 _GAP_OFFSETS: Final = 10_000
@@ -53,12 +61,13 @@ _PORTION_OFFSETS: Final = 50_000
 _PORTION_BYTES: Final = 16 << 20
 _GROWTH: Final = 5
 _WHOLE_BYTES_MAX: Final = 1 << 20
+_MASK: Final = MASK.encode()
 
 
 class BrowsedRecord(NamedTuple):
     """A record of a page. `size_bytes`: of key, value and headers as they are in the topic. `is_cut`: only their
     beginning is kept, and `whole_hash` identifies the whole record. `is_masked`: a masking rule has changed it.
-    `decoded`: the record as text, masked too, if its topic has numbers or is an internal topic."""
+    `decoded`: the record as text, masked too, if a format or a schema applies to its topic."""
 
     partition: int
     record: Record
@@ -79,18 +88,21 @@ class TopicRecreated(OperationFailed):
 
 
 class ScanProgress(NamedTuple):
-    """How far reading is: `covered` of `total` offsets, and how many records there were and match."""
+    """How far reading is: `covered` of `total` offsets, and how many records there were and match.
+    `unexamined`: the records that are neither a match nor a miss; `reason`: that of the first of those records."""
 
     covered: int = 0
     total: int = 0
     records: int = 0
     matched: int = 0
-    seconds: float = 0.0
+    unexamined: int = 0
+    reason: str = ""
 
 
 class RecordPage(NamedTuple):
     """See the module's theory of operation. `low` and `high` by partition; `held`: what the partitions hold.
-    `offline`: the partitions that are left out, since they have no leader."""
+    `offline`: the partitions that are left out, since they have no leader. `start`: the position that was asked for, if
+    the page begins there. `is_full`: reading ended for lack of room. `is_followed`: new records are being added."""
 
     records: Sequence[BrowsedRecord] = ()
     low: Mapping[int, int] = {}
@@ -99,6 +111,25 @@ class RecordPage(NamedTuple):
     progress: ScanProgress = ScanProgress()
     notices: tuple[str, ...] = ()
     offline: tuple[int, ...] = ()
+    start: Position | None = None
+    is_full: bool = False
+    is_followed: bool = False
+
+    @property
+    def offset_count(self) -> int:
+        """How many offsets the partitions hold, with those that were followed."""
+        followed = sum(end for number, end in self.high.items() if number not in self.held)
+        return followed + sum(max(held.end, self.high[number]) - held.first for number, held in self.held.items())
+
+    @property
+    def listed_offsets(self) -> int:
+        """How many offsets lie in [low, high)."""
+        return sum(end - self.low.get(number, 0) for number, end in self.high.items())
+
+    @property
+    def unsearched(self) -> int:
+        """How many of the held offsets the progress does not cover."""
+        return max(0, self.offset_count - self.progress.covered)
 
     @property
     def is_first(self) -> bool:
@@ -111,34 +142,44 @@ class RecordPage(NamedTuple):
         return all(self.high[number] >= held.end for number, held in self.held.items())
 
 
-Prepare = Callable[[Record], Record]
-"""Masks a record."""
-Keep = Callable[[Record], bool]
-
-
 class TopicScan(NamedTuple):
-    """What is read, and how: `partition` None for all; `prepare` masks each record before `keep` looks at it. The
+    """What is read, and how: `partition` None for all; `selection` decodes, masks and searches the records. The
     deadline is renewed while there is progress; when it is cancelled, reading stops with Cancelled."""
 
     cluster: Cluster
     topic: str
     deadline: Deadline
     partition: int | None = None
-    prepare: Prepare | None = None
-    keep: Keep | None = None
+    selection: RecordSelection | None = None
     topic_id: bytes | None = None
-    decode: Prepare | None = None
 
-    def decoded(self, stored: Record) -> Record | None:
-        """Return the record as text, masked; None if there is no `decode`."""
-        if self.decode is None:
-            return None
-        return self.decode(stored) if self.prepare is None else self.prepare(self.decode(stored))
+    @property
+    def is_search(self) -> bool:
+        return self.selection is not None and self.selection.keep is not None
 
-    def options(self, stop: Position | None = END, at_most: int | None = None) -> ConsumeOptions:
+    def browsed(self, partition: int, stored: Record, prepared: Record) -> BrowsedRecord:
+        """Return a whole record of a page. `prepared`: the record as the selection has decoded and masked it."""
+        reading = None if self.selection is None else self.selection.reading
+        if reading is None or not reading.decodes(self.topic):
+            return BrowsedRecord(partition, prepared, _size_bytes(stored), is_masked=prepared != stored)
+        record = stored
+        if reading.masked is not None:  # the stored bytes of a part with a masked field must not be exported
+            record = reading.masked(stored)
+            key = prepared.key if record.key != stored.key or _MASK in (prepared.key or b"") else stored.key
+            value = prepared.value if record.value != stored.value or _MASK in (prepared.value or b"") else stored.value
+            record = record._replace(key=key, value=value)
+        return BrowsedRecord(partition, record, _size_bytes(stored), is_masked=record != stored, decoded=prepared)
+
+    def consumer(self, stop: Position | None = END, at_most: int | None = None) -> Consumer:
+        """Return a consumer of the scan's partitions. It may leave out records that cannot match the search."""
         partitions = None if self.partition is None else (self.partition,)
-        timeout_s = max(1.0, self.deadline.timeout_s)
-        return ConsumeOptions(stop=stop, partitions=partitions, at_most=at_most, timeout_s=timeout_s, rewinds=True)
+        timeout_s, selection, fast = max(1.0, self.deadline.timeout_s), self.selection, None
+        if selection is not None and selection.search is not None and selection.is_plain(self.topic):
+            fast = prefilter(selection.search.tree, selection.reading.decoder)
+        options = ConsumeOptions(stop=stop, partitions=partitions, at_most=at_most, timeout_s=timeout_s, rewinds=True)
+        consumer = Consumer(self.cluster, [self.topic], options._replace(prefilter_in=lambda topic: fast))
+        consumer.on_turn = self.check
+        return consumer
 
     def check(self) -> None:
         """Raises Cancelled, and TopicRecreated by the metadata that was read last."""
@@ -166,7 +207,7 @@ def at_position(scan: TopicScan, position: Position, at_least: int = PAGE_RECORD
         raise OperationFailed(
             "; ".join(filter(None, ("there are no records at or after the requested offset or time", hint)))
         )
-    yield from _forwards(scan, _empty_page(scan, begin, held), at_least)
+    yield from _forwards(scan, _empty_page(scan, begin, held)._replace(start=position), at_least)
 
 
 def around(scan: TopicScan, offset: int) -> Iterator[RecordPage]:
@@ -175,7 +216,7 @@ def around(scan: TopicScan, offset: int) -> Iterator[RecordPage]:
     held = _held(scan)
     [(number, span)] = held.items()
     begin = {number: min(max(offset, span.first), span.end)}
-    start = RecordPage((), begin, begin, held)
+    start = RecordPage((), begin, begin, held, start=Position(PositionKind.OFFSET, offset))
     earlier, low = _preceding(scan, start)
     for page in _forwards(scan, start, PAGE_RECORDS):
         if page.records or page.is_last:
@@ -216,44 +257,81 @@ def newer(scan: TopicScan, page: RecordPage, at_least: int = PAGE_RECORDS) -> It
     yield from _forwards(scan, _empty_page(scan, page.high, _held(scan)), at_least)
 
 
+def newest(scan: TopicScan) -> RecordPage:
+    """Return the last page. A search reads only the first portion, so that following can begin at once."""
+    page = RecordPage()
+    for page in at_position(scan, END):
+        if scan.is_search and page.progress.covered:
+            break
+    return page
+
+
+def rest(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
+    """Yield the page while it grows to both ends of the partitions. When the page is full, matches are only counted."""
+    held = _held(scan)
+    if page.held and page.progress.covered == page.listed_offsets:
+        low, high = (_within(held, offsets) for offsets in (page.low, page.high))
+        page = _empty_page(scan, low, held)._replace(records=page.records, high=high, progress=page.progress)
+        page = page._replace(progress=page.progress._replace(covered=page.listed_offsets))
+    else:  # the counts include offsets outside the page, which would be counted twice
+        page = _empty_page(scan, {number: found.end for number, found in held.items()}, held)
+    listed = page
+    for extend in (_forwards, _backwards):
+        for page in extend(scan, listed, LISTED_MATCHES):
+            listed = page._replace(is_full=False)
+            yield listed
+    counted = listed._replace(records=())
+    for extend in (_forwards, _backwards):
+        for page in extend(scan, counted, None):
+            counted = page
+            yield listed._replace(progress=page.progress, notices=page.notices)
+
+
+def _within(held: Mapping[int, Range], offsets: Mapping[int, int]) -> dict[int, int]:
+    """Return the nearest offset that each partition holds; the first offset for a partition that is not named."""
+    return {number: min(max(one.first, offsets.get(number, one.first)), one.end) for number, one in held.items()}
+
+
 def follow(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
     """The page with the records that come behind it, without end: as they come, the oldest are dropped."""
-    consumer = Consumer(scan.cluster, [scan.topic], scan.options(stop=None))
-    consumer.on_turn = scan.check
+    consumer = scan.consumer(stop=None)
     places = _with_leader(scan, consumer.partitions(scan.deadline))
     scan.check()
     consumer.take(places, {(scan.topic, number): offset for number, offset in page.high.items()}, scan.deadline)
-    reading = _Portion(scan, page.progress, sum(one.size_bytes for one in page.records if not one.is_cut))
-    kept, high = list(page.records), dict(page.high)
+    reading = _Portion(scan, page)
+    page = page._replace(is_full=False, is_followed=True)
     yield page
     for event in consumer.read():
         scan.check()
         if isinstance(event, Notice):
             yield page._replace(notices=(*page.notices, event.sentence))
             continue
-        kept = [*kept, *reading.kept(event)][-FOLLOWED_RECORDS:]
-        reading.whole_bytes = sum(one.size_bytes for one in kept if not one.is_cut)
-        high[event.partition] = max(high.get(event.partition, 0), consumer.done.get((scan.topic, event.partition), 0))
-        if event.records:
-            high[event.partition] = max(high[event.partition], event.records[-1].offset + 1)
-        page = page._replace(records=kept, high=dict(high), progress=reading.progress)
+        records, number = [*page.records, *reading.kept(event, consumer)], event.partition
+        dropped, kept = records[:-FOLLOWED_RECORDS], records[-FOLLOWED_RECORDS:]
+        reading.whole_bytes = _whole_bytes(kept)
+        before = page.high.get(number, 0)
+        end = max(before, consumer.done.get((scan.topic, number), 0), *(one.offset + 1 for one in event.records[-1:]))
+        reading.progress = reading.progress._replace(covered=reading.progress.covered + end - before)
+        page = page._replace(
+            records=kept,
+            low={**page.low, **{one.partition: one.record.offset + 1 for one in dropped}},
+            high={**page.high, number: end},
+            progress=reading.progress,
+            start=None if dropped else page.start,
+        )
         yield page
 
 
 def read_record(scan: TopicScan, partition: int, offset: int) -> BrowsedRecord:
     """One record, whole and masked. Raises OperationFailed where it is no longer there."""
-    options = scan.options(at_most=1)._replace(partitions=(partition,))
-    consumer = Consumer(scan.cluster, [scan.topic], options)
-    consumer.on_turn = scan.check
+    consumer = scan._replace(partition=partition, selection=None).consumer(at_most=1)
     place = scan.topic, partition
     consumer.take(consumer.partitions(scan.deadline), {place: offset}, scan.deadline, {place: offset + 1})
     for event in consumer.read():
         if isinstance(event, Delivered) and event.records and event.records[0].offset == offset:
             record = event.records[0]
-            shown = record if scan.prepare is None else scan.prepare(record)
-            return BrowsedRecord(
-                partition, shown, _size_bytes(record), is_masked=shown != record, decoded=scan.decoded(record)
-            )
+            prepared = record if scan.selection is None else scan.selection.prepared(scan.topic, record)
+            return scan.browsed(partition, record, prepared)
     raise OperationFailed(f"partition {partition} of topic {scan.topic} no longer has the record at offset {offset}")
 
 
@@ -272,7 +350,7 @@ def read_again(scan: TopicScan, shown: BrowsedRecord) -> BrowsedRecord:
 
 def _held(scan: TopicScan) -> dict[int, Range]:
     """What each partition holds. Raises OperationFailed for an unknown topic, UsageError for an unknown partition."""
-    places = _with_leader(scan, Consumer(scan.cluster, [scan.topic], scan.options()).partitions(scan.deadline))
+    places = _with_leader(scan, scan.consumer().partitions(scan.deadline))
     scan.check()
     return {place[1]: found for place, found in ranges(scan.cluster, places, False, scan.deadline).items()}
 
@@ -288,74 +366,73 @@ def _empty_page(scan: TopicScan, offsets: Mapping[int, int], held: Mapping[int, 
     return RecordPage((), offsets, offsets, held, offline=tuple(sorted(set(offline) - set(held))))
 
 
-def _backwards(scan: TopicScan, page: RecordPage, at_least: int) -> Iterator[RecordPage]:
+def _backwards(scan: TopicScan, page: RecordPage, at_least: int | None) -> Iterator[RecordPage]:
+    """Yield the page while it grows towards the beginning. `at_least` None: matches are only counted."""
     held = page.held
-    total = sum(max(0, page.high[number] - one.first) for number, one in held.items() if number in page.high)
-    reading = _Portion(scan, ScanProgress(total=total))
     low = {number: max(one.first, page.low.get(number, one.end)) for number, one in held.items()}
     page = page._replace(low=low, high={number: max(low[number], page.high.get(number, 0)) for number in held})
-    offsets = _FIRST_OFFSETS if scan.keep is None else _SEARCHED_OFFSETS
-    while not page.is_first and not reading.is_full(len(page.records), at_least):
+    reading = _Portion(scan, page, at_least, sum(low[number] - one.first for number, one in held.items()))
+    while not page.is_first and not reading.is_full(page):
         open_still = [number for number, one in held.items() if page.low[number] > one.first]
-        each = -(-offsets // len(open_still))
+        each = -(-reading.next_offsets() // len(open_still))
         spans = {number: (max(held[number].first, page.low[number] - each), page.low[number]) for number in open_still}
-        before = page
-        for found in reading.read(spans):
-            if not found:
-                yield before._replace(progress=reading.progress, notices=reading.notices)
+        for notices in reading.read(spans):
+            yield page._replace(notices=notices)
         low = {**page.low, **{number: span[0] for number, span in spans.items()}}
         page = page._replace(
             records=[*reading.merged(), *page.records], low=low, progress=reading.progress, notices=reading.notices
         )
         yield page
-        offsets = reading.next_offsets(offsets, at_least)
-    yield page._replace(progress=reading.progress)
+    yield page._replace(progress=reading.progress, is_full=not page.is_first)
 
 
-def _forwards(scan: TopicScan, page: RecordPage, at_least: int) -> Iterator[RecordPage]:
+def _forwards(scan: TopicScan, page: RecordPage, at_least: int | None) -> Iterator[RecordPage]:
+    """Yield the page while it grows towards the end. `at_least` None: matches are only counted."""
     held = page.held
-    high = {number: min(max(one.first, page.high.get(number, one.first)), one.end) for number, one in held.items()}
-    reading = _Portion(scan, ScanProgress(total=sum(one.end - high[number] for number, one in held.items())))
-    page = page._replace(low=high, high=high)
-    offsets = _FIRST_OFFSETS if scan.keep is None else _SEARCHED_OFFSETS
-    while not page.is_last and not reading.is_full(len(page.records), at_least):
+    page = page._replace(low=_within(held, page.low), high=_within(held, page.high))
+    reading = _Portion(scan, page, at_least, sum(one.end - page.high[number] for number, one in held.items()))
+    while not page.is_last and not reading.is_full(page):
         open_still = [number for number, one in held.items() if page.high[number] < one.end]
-        each = -(-offsets // len(open_still))
+        each = -(-reading.next_offsets() // len(open_still))
         spans = {number: (page.high[number], min(held[number].end, page.high[number] + each)) for number in open_still}
-        for found in reading.read(spans):
-            if not found:
-                yield page._replace(progress=reading.progress, notices=reading.notices)
+        for notices in reading.read(spans):
+            yield page._replace(notices=notices)
         high = {**page.high, **{number: span[1] for number, span in spans.items()}}
         page = page._replace(
             records=[*page.records, *reading.merged()], high=high, progress=reading.progress, notices=reading.notices
         )
         yield page
-        offsets = reading.next_offsets(offsets, at_least)
-    yield page._replace(progress=reading.progress)
+    yield page._replace(progress=reading.progress, is_full=not page.is_last)
 
 
 class _Portion:
-    """Reads portions one after the other, and counts."""
+    """Reads the portions that are added to a page, and continues the page's counts."""
 
-    def __init__(self, scan: TopicScan, progress: ScanProgress, whole_bytes: int = 0) -> None:
-        self.progress = progress
-        self.notices: tuple[str, ...] = ()
-        self.whole_bytes = whole_bytes
+    def __init__(self, scan: TopicScan, page: RecordPage, at_least: int | None = PAGE_RECORDS, ahead: int = 0) -> None:
+        """`at_least`: the records of a full page; None keeps no record. `ahead`: the offsets that remain to be read."""
+        self.progress = page.progress._replace(total=page.progress.covered + ahead)
+        self.notices = page.notices
+        self.whole_bytes = _whole_bytes(page.records)
         self._scan = scan
-        self._began_s = time.monotonic()
-        self._read_bytes = 0
+        self._at_least = at_least
+        self._offsets = 0
+        """Of the last portion."""
+        self._read_records = self._read_bytes = self._scanned = 0
+        self._consumer: Consumer | None = None
         self._found: dict[int, list[BrowsedRecord]] = {}
 
-    def is_full(self, records: int, at_least: int) -> bool:
-        return records >= at_least or self.whole_bytes >= PAGE_BYTES_MAX
+    def is_full(self, page: RecordPage) -> bool:
+        if self._at_least is None:
+            return False
+        return len(page.records) >= self._at_least or self.whole_bytes >= PAGE_BYTES_MAX
 
-    def read(self, spans: Mapping[int, tuple[int, int]]) -> Iterator[int]:
-        """Read these offsets; yields how many records were kept since the last time."""
+    def read(self, spans: Mapping[int, tuple[int, int]]) -> Iterator[tuple[str, ...]]:
+        """Read these offsets. Yields the notices whenever there is a new notice."""
         scan, before = self._scan, self.progress.covered
         count = sum(end - first for first, end in spans.values())
-        options = scan.options(at_most=count if scan.keep is None else None)
-        consumer = Consumer(scan.cluster, [scan.topic], options)
-        consumer.on_turn = scan.check
+        if self._consumer is None or not scan.is_search:  # a consumer prefilters only after its first records
+            self._consumer, self._scanned = scan.consumer(at_most=None if scan.is_search else count), 0
+        consumer = self._consumer
         places = {(scan.topic, number): span for number, span in spans.items()}
         firsts = {place: span[0] for place, span in places.items()}
         consumer.take(list(places), firsts, scan.deadline, {place: span[1] for place, span in places.items()})
@@ -364,50 +441,66 @@ class _Portion:
             scan.check()
             if isinstance(event, Notice):
                 self.notices = (*self.notices, event.sentence)[-3:]
-                continue
-            kept = self.kept(event)
-            self._found.setdefault(event.partition, []).extend(kept)
-            covered = sum(max(0, consumer.done.get(place, first) - first) for place, first in firsts.items())
-            self.progress = self.progress._replace(covered=before + covered)
-            yield len(kept)
+                yield self.notices
+            else:
+                self._found.setdefault(event.partition, []).extend(self.kept(event, consumer))
         self.progress = self.progress._replace(covered=before + count)
 
-    def kept(self, event: Delivered) -> list[BrowsedRecord]:
-        """The records that are looked for, masked and, where they are large, cut."""
-        prepare, keep = self._scan.prepare, self._scan.keep
-        found = []
-        for original in event.records:
-            size_bytes = _size_bytes(original)
-            self._read_bytes += size_bytes
-            record = original if prepare is None else prepare(original)
-            decoded = self._scan.decoded(original)
-            if keep is None or keep(decoded or record):
-                is_cut = size_bytes > _WHOLE_BYTES_MAX or self.whole_bytes + size_bytes > PAGE_BYTES_MAX
-                self.whole_bytes += 0 if is_cut else size_bytes
-                shown, whole_hash = (_beginning(record), hash(record)) if is_cut else (record, 0)
-                decoded = _beginning(decoded) if decoded and is_cut else decoded
-                found.append(
-                    BrowsedRecord(event.partition, shown, size_bytes, is_cut, whole_hash, record != original, decoded)
-                )
+    def kept(self, event: Delivered, consumer: Consumer) -> list[BrowsedRecord]:
+        """Return the records that are looked for, masked and, where they are large, cut."""
+        scan, selection = self._scan, self._scan.selection
+        found, matched, unexamined, reason = [], 0, 0, self.progress.reason
+        for stored in event.records:
+            self._read_bytes += _size_bytes(stored)
+            try:
+                prepared = stored if selection is None else selection.selected(scan.topic, stored)
+            except Unexamined as error:
+                unexamined, reason = unexamined + 1, reason or f"{error} (at {event.partition}@{stored.offset})"
+                continue
+            matched += prepared is not None
+            if prepared is not None and self._at_least is not None:
+                found.append(self._fitted(scan.browsed(event.partition, stored, prepared)))
+        scanned, self._scanned = consumer.scanned - self._scanned, consumer.scanned
+        self._read_records += len(event.records)
         progress = self.progress
         self.progress = progress._replace(
-            records=progress.records + len(event.records),
-            matched=progress.matched + len(found),
-            seconds=time.monotonic() - self._began_s,
+            records=progress.records + scanned,
+            matched=progress.matched + matched,
+            unexamined=progress.unexamined + unexamined,
+            reason=reason,
         )
         return found
+
+    def _fitted(self, whole: BrowsedRecord) -> BrowsedRecord:
+        """Return the record, cut if it is large or the page has no room."""
+        if whole.size_bytes <= _WHOLE_BYTES_MAX and self.whole_bytes + whole.size_bytes <= PAGE_BYTES_MAX:
+            self.whole_bytes += whole.size_bytes
+            return whole
+        decoded = whole.decoded and _beginning(whole.decoded)
+        return whole._replace(
+            record=_beginning(whole.record), is_cut=True, whole_hash=hash(whole.record), decoded=decoded
+        )
 
     def merged(self) -> list[BrowsedRecord]:
         """What was found last, each partition in its order."""
         return list(merge(*self._found.values(), key=lambda one: one.record.timestamp))
 
-    def next_offsets(self, offsets: int, at_least: int) -> int:
-        """How many offsets the next portion has."""
-        most = _PORTION_OFFSETS if self._scan.keep is not None else max(_FIRST_OFFSETS, at_least)
-        if not self.progress.records:
+    def next_offsets(self) -> int:
+        """Return how many offsets the next portion has."""
+        done, wanted, is_search = self.progress, self._at_least, self._scan.is_search
+        most = _PORTION_OFFSETS if is_search else max(_FIRST_OFFSETS, wanted or 0)
+        if is_search and wanted and done.matched:  # a portion should not hold many pages of matches
+            most = min(most, max(_SEARCHED_OFFSETS, wanted * done.covered // done.matched // 2))
+        if not done.records:
             most = max(most, _GAP_OFFSETS)
-        average = self._read_bytes / max(1, self.progress.records)
-        return max(_FIRST_OFFSETS, min(offsets * _GROWTH, most, int(_PORTION_BYTES / max(1.0, average))))
+        average = self._read_bytes / max(1, self._read_records)
+        grown = self._offsets * _GROWTH or (_SEARCHED_OFFSETS if is_search else _FIRST_OFFSETS)
+        self._offsets = max(_FIRST_OFFSETS, min(grown, most, int(_PORTION_BYTES / max(1.0, average))))
+        return self._offsets
+
+
+def _whole_bytes(records: Sequence[BrowsedRecord]) -> int:
+    return sum(one.size_bytes for one in records if not one.is_cut)
 
 
 def _size_bytes(record: Record) -> int:

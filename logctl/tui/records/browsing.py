@@ -6,8 +6,9 @@ An operation is a function of `admin/records/browse` that yields pages. Its thre
 of the table, which are made there too, and calls `changed` at most ten times a second. A new operation stops the one
 before, whose pages are dropped. Only the thread of the screen begins operations.
 
-Records are masked before anything else sees them. A search narrows what an operation delivers; it begins again where
-the operator went last: from the end it looks at older and older records, from any other position at newer ones.
+Records are decoded, masked and searched by `RecordSelection`, as in the shell. A search begins where the operator
+went last: from the end it looks at older and older records, from any other position at newer ones.
+The page of another search is dropped at once, so that rows, counts and range always belong to the present search.
 
 When the topic is deleted and created again, everything that was read is dropped, and reading begins at the new end.
 """
@@ -16,16 +17,12 @@ from __future__ import annotations
 
 import threading
 import time
-from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.contexts.record_settings import listed_words, record_settings
 from logctl.admin.records.browse import (
     BrowsedRecord,
-    Keep,
-    Prepare,
     RecordPage,
     TopicRecreated,
     TopicScan,
@@ -33,18 +30,21 @@ from logctl.admin.records.browse import (
     at_position,
     follow,
     newer,
+    newest,
     older,
     read_again,
+    rest,
 )
 from logctl.admin.records.internal_topics import internal_reader
+from logctl.admin.records.reading import DecodingChoice, RecordReading
 from logctl.admin.records.record_fields import RecordField, parse_field
-from logctl.admin.records.record_view import record_view
-from logctl.admin.records.search import RecordSearch, parse_search
+from logctl.admin.records.search import RecordSearch
+from logctl.admin.records.selection import RecordSelection
 from logctl.admin.records.text import Forms
-from logctl.admin.records.topic_formats import FORMAT_PROPERTY, TopicFormat, formats_of
+from logctl.admin.records.topic_formats import TopicFormat, formats_of
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, PositionKind, parse_position
-from logctl.common.errors import Cancelled, LogctlError, unexpected
+from logctl.common.errors import Cancelled, LogctlError, UsageError, unexpected
 from logctl.tui.records.record_rows import add_fields, row
 
 if TYPE_CHECKING:
@@ -62,9 +62,9 @@ _REPLACED: Final = "some offsets of topic {topic} hold different records than at
 class _Operation:
     """One operation. It may be stopped before it has a session."""
 
-    def __init__(self, pages: Pages, keep: Keep | None) -> None:
+    def __init__(self, pages: Pages, selection: RecordSelection) -> None:
         self.pages = pages
-        self.keep = keep
+        self.selection = selection
         self.is_stopped = False
         self._session: Session | None = None
 
@@ -83,9 +83,14 @@ class _Operation:
 
 
 def _follow_from_end(scan: TopicScan) -> Iterator[RecordPage]:
-    [last] = deque(at_position(scan._replace(keep=None), END), maxlen=1)
-    kept = last.records if scan.keep is None else [one for one in last.records if scan.keep(one.readable)]
-    yield from follow(scan, last._replace(records=kept))
+    yield from follow(scan, newest(scan))
+
+
+def _rest_then_follow(page: RecordPage, scan: TopicScan) -> Iterator[RecordPage]:
+    searched = page
+    for searched in rest(scan, page):
+        yield searched
+    yield from follow(scan, searched if searched.is_last else newest(scan))
 
 
 def _is_replaced(before: BrowsedRecord, now: BrowsedRecord) -> bool:
@@ -102,17 +107,16 @@ class TopicBrowsing:
         """`forms`: in place of those of logctl.format.
 
         Raises UsageError for settings of the context that cannot be used: nothing is shown unmasked."""
-        settings = record_settings(cluster.target, cluster.connection_settings)
         self.topic = topic
         self.partition = partition
-        self.masks = settings.masks
         self.properties = [pair for pair in cluster.target.properties if pair not in cluster.flags]
         """Those that a shell command needs beside the cluster's flags."""
-        self._view = record_view(*settings)
-        self.decoder, self.masked, self.schemas = self._view
-        rules = listed_words(cluster.target, cluster.connection_settings, FORMAT_PROPERTY)
-        self.usual_forms = formats_of(topic, rules)
-        self.format = TopicFormat(forms or self.usual_forms, internal_reader(topic))
+        self._new_reading = partial(RecordReading, cluster.target, cluster.connection_settings)
+        usual = self._new_reading(DecodingChoice(reads_internal=True))
+        self.masks = usual.settings.masks
+        self.usual_forms = formats_of(topic, usual.rules)
+        self._use(self._reading_as(forms) if forms else usual)
+        self._selection = RecordSelection(self._reading)
         self.page = RecordPage()
         self.items: Sequence[Item] = ()
         self.error: LogctlError | None = None
@@ -125,6 +129,8 @@ class TopicBrowsing:
         self.number = 0
         """Counts the operations."""
         self.search_text = ""
+        self.search_fault = ""
+        """Why the text that is being typed cannot be read."""
         self.notice = ""
         """Why shown records were replaced; until the next operation."""
         self.topic_id: bytes | None = None
@@ -133,7 +139,8 @@ class TopicBrowsing:
         """Whether an operation has found another topic id, and waits for `start_over`."""
         self.changed: Callable[[], None] = lambda: None
         self._collector = collector
-        self.terms: RecordSearch | None = None
+        self._search_ms = 0
+        """The moment that relative times of the search refer to."""
         self._position = END
         self._unsearched = RecordPage(), True
         """The page before the search, and `newest_last` of it."""
@@ -143,6 +150,21 @@ class TopicBrowsing:
         """A stopped operation must not put its page or topic id in place of a newer one."""
         self._fields: Mapping[str, RecordField] = {}
         self._again: Callable[[], None] = self.start
+
+    @property
+    def terms(self) -> RecordSearch | None:
+        return self._selection.search
+
+    def _reading_as(self, forms: Forms) -> RecordReading:
+        """Raises UsageError for formats that cannot be used."""
+        chosen = {part: form for part, form in forms._asdict().items() if form != getattr(self.usual_forms, part)}
+        reading = self._new_reading(DecodingChoice(chosen, reads_internal=True))
+        reading.decodes(self.topic)
+        return reading
+
+    def _use(self, reading: RecordReading) -> None:
+        self._reading, self.decoder, self.schemas = reading, reading.decoder, reading.schemas
+        self.format = TopicFormat(reading.forms_of(self.topic), internal_reader(self.topic))
 
     # -- what the operator does ----------------------------------------------------------------------------------------
 
@@ -176,6 +198,19 @@ class TopicBrowsing:
             return
         self._begin(_follow_from_end, newest_last=True, following=True)
 
+    def search_rest(self) -> None:
+        """Search all records that the page does not cover. Following goes on afterwards."""
+        page = self.page
+        if self.is_following:
+            self._begin(partial(_rest_then_follow, page), newest_last=True, following=True)
+        else:
+            self._begin(lambda scan: rest(scan, page), newest_last=self.newest_last)
+
+    @property
+    def is_searching(self) -> bool:
+        """Whether a search is reading records that were written before it began."""
+        return self.terms is not None and self.is_running and not self.page.is_followed
+
     def start_over(self) -> None:
         """Drop the records of the deleted topic, and show or follow the end of the new topic."""
         was_following = self.is_following
@@ -200,34 +235,54 @@ class TopicBrowsing:
         self.is_running = self.is_following = False
         self.changed()
 
-    def check_search(self, text: str) -> None:
-        """Raises UsageError for a search that cannot be read."""
-        parse_search(text, self.decoder)
-
-    def search(self, text: str) -> None:
-        """Look for other records. An empty text returns to the page before the search. Raises UsageError."""
-        if text == self.search_text:
-            return
-        self.terms = parse_search(text, self.decoder)
-        if not self.search_text:
-            self._unsearched = self.page, self.newest_last
-        self.search_text = text
-        (before, newest_last), following = self._unsearched, self.is_following
-        if self.terms is None and before.held and not following:
-            self.stop()
-            self._take(before)
-            self.number, self.newest_last = self.number + 1, newest_last
+    def check_search(self, text: str, *, is_unfinished: bool) -> None:
+        """Raises UsageError for a search that cannot be read, and keeps the error as `search_fault`."""
+        self.search_fault = ""
+        try:
+            RecordSelection(self._reading, search=text, is_unfinished=is_unfinished)
+        except UsageError as error:
+            self.search_fault = error.with_hint()
+            raise
+        finally:
             self.changed()
-        elif following:
-            self.is_following = False
-            self.page = RecordPage()
+
+    def search(self, text: str, *, is_unfinished: bool = True) -> None:
+        """Look for other records. An empty text returns to the page before the search. Raises UsageError."""
+        is_same_text = text == self.search_text
+        now_ms = self._search_ms if is_same_text else int(time.time() * 1000)
+        selection = RecordSelection(self._reading, search=text, is_unfinished=is_unfinished, now_ms=now_ms)
+        if is_same_text and (is_unfinished or selection.tree == self._selection.tree):
+            return
+        if self.terms is None:
+            self._unsearched = self.page, self.newest_last
+        self._selection, self.search_text, self._search_ms = selection, text, now_ms
+        (before, newest_last), following = self._unsearched, self.is_following
+        self.stop()
+        if self.terms is None and before.held and not following:
+            self._take(before)
+            self.number, self.newest_last, self.error = self.number + 1, newest_last, None
+            self.changed()
+            return
+        self._drop_page()
+        if following:
             self.follow()
         else:
             self._go(self._position)
 
+    def _drop_page(self) -> None:
+        """The rows stay in `_rows`, to be used again."""
+        with self._taking:
+            self.items, self.page = (), RecordPage()
+
     def show_as(self, forms: Forms) -> None:
-        """Read the records again, with these formats of keys and values."""
-        self.format, self._unsearched = self.format._replace(forms=forms), (RecordPage(), True)
+        """Read the records again, with these formats of keys and values. Raises UsageError."""
+        self._use(self._reading_as(forms))
+        self._selection = RecordSelection(
+            self._reading, search=self.search_text, is_unfinished=True, now_ms=self._search_ms
+        )
+        self._unsearched = RecordPage(), True
+        self.stop()
+        self._drop_page()
         self._go(self._position)
 
     def arrived(self, ends: Mapping[int, int]) -> int:
@@ -237,10 +292,6 @@ class TopicBrowsing:
             return 0
         read = {number: max(held.end, page.high.get(number, 0)) for number, held in page.held.items()}
         return sum(max(0, end - read.get(number, 0)) for number, end in ends.items() if number not in page.offline)
-
-    @property
-    def _decode(self) -> Prepare | None:
-        return self.format.decoded if self.format.numbers or self.format.internal else None
 
     def show_fields(self, titles: Sequence[str]) -> None:
         """Give each row a cell for these fields, from now on. Raises UsageError."""
@@ -258,9 +309,8 @@ class TopicBrowsing:
 
     def read_again(self, session: Session, shown: BrowsedRecord) -> BrowsedRecord:
         """Raises OperationFailed unless the topic still has this very record. Called in worker threads."""
-        return read_again(
-            TopicScan(session.cluster, self.topic, session.deadline, prepare=self.masked, decode=self._decode), shown
-        )
+        selection = RecordSelection(self._reading)
+        return read_again(TopicScan(session.cluster, self.topic, session.deadline, selection=selection), shown)
 
     # -- operations ----------------------------------------------------------------------------------------------------
 
@@ -272,14 +322,16 @@ class TopicBrowsing:
     def _begin(
         self, pages: Pages, *, newest_last: bool, following: bool = False, wanted_offset: int | None = None
     ) -> None:
-        if self._operation is not None:
-            self._operation.stop()
+        with self._taking:
+            if self._operation is not None:
+                self._operation.stop()
         self.number += 1
         self.error, self.notice, self.is_outdated = None, "", False
         self.is_running, self.is_following, self.newest_last = True, following, newest_last
         self.wanted_offset = wanted_offset
+        self.page = self.page._replace(is_followed=False)
         self._again = partial(self._begin, pages, newest_last=newest_last, following=following)
-        operation = self._operation = _Operation(pages, self.terms)
+        operation = self._operation = _Operation(pages, self._selection)
         threading.Thread(target=self._work, args=(operation,), name=f"browse {self.topic}", daemon=True).start()
         self.changed()
 
@@ -293,22 +345,20 @@ class TopicBrowsing:
 
     def _scan(self, operation: _Operation, session: Session) -> TopicScan:
         cluster, topic_id = session.cluster, self.topic_id
-        self._view.connect(session)
+        operation.selection.reading.connect(session, [self.topic])
         if topic_id is None:
             check_name(self.topic)
             cluster.refresh(session.deadline, [self.topic])
             with self._taking:
                 operation.check()
                 topic_id = self.topic_id = cluster.topic_ids.get(self.topic)
-        return TopicScan(
-            cluster, self.topic, session.deadline, self.partition, self.masked, operation.keep, topic_id, self._decode
-        )
+        return TopicScan(cluster, self.topic, session.deadline, self.partition, operation.selection, topic_id)
 
     def _show(self, operation: _Operation, pages: Iterator[RecordPage]) -> None:
         reported_s, last = 0.0, None
         for last in pages:
             operation.check()
-            if self.is_following:  # the next page may be long in coming, so each one is shown
+            if last.is_followed:  # the next page may be long in coming, so each one is shown
                 time.sleep(max(0.0, reported_s + _REPORT_EVERY_S - time.monotonic()))
             if time.monotonic() - reported_s >= _REPORT_EVERY_S:
                 self._take(last, operation.check)

@@ -38,7 +38,7 @@ def page_command(browsing: TopicBrowsing) -> str:
     flags += [f"--search={browsing.search_text}"] if browsing.search_text else []
     for part, form, usual in zip(("key", "value"), browsing.format.forms, browsing.usual_forms, strict=True):
         flags += [f"--{part}-format", form] if form != usual else []
-    is_internal = browsing.format.internal and not browsing.format.numbers
+    is_internal = browsing.format.internal and not browsing.format.converted
     if is_internal and any(isinstance(browsed.readable.key, DecodedJson) for browsed in page.records):
         flags.append("--decode")
     return _command("consume", browsing.topic, [*flags, "-o", "json", *_property_flags(browsing)])

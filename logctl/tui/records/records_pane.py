@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import textwrap
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -16,13 +17,12 @@ from textual.timer import Timer
 from textual.widgets import Static
 
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import rate_count_text
-from logctl.admin.listings.wording import counted
 from logctl.common.errors import LogctlError
 from logctl.tui.records.browsing import TopicBrowsing
+from logctl.tui.records.range_texts import status_parts
 from logctl.tui.records.search_marks import marked_ranges, split_at_marks
 from logctl.tui.widgets.columns import GAP, MUTED
-from logctl.tui.widgets.styled import KEY, Span, content
+from logctl.tui.widgets.styled import KEY, content
 from logctl.tui.widgets.table import ItemTable, PaintedLine
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ if TYPE_CHECKING:
     from logctl.tui.screens.messages import Messages
     from logctl.tui.widgets.columns import TableColumn
 
+_LEAST_CELLS: Final = 20
+_PART_LINES: Final = 3
 _TYPING_PAUSE_S: Final = 0.3
 """A search begins when nothing was typed for so long."""
 
@@ -77,14 +79,14 @@ class RecordTable(ItemTable):
         return last if self._browsing.newest_last else 0
 
     def filter(self, text: str, *, is_entered: bool = False) -> None:
-        """Search for it once nothing more is typed. Raises UsageError for one that cannot be read."""
-        self._browsing.check_search(text)
+        """Search on enter, or once nothing more is typed. Raises UsageError for a search that cannot be read."""
         if self._timer is not None:
             self._timer.stop()
-        if text:
+        self._browsing.check_search(text, is_unfinished=not is_entered)
+        if text and not is_entered:
             self._timer = self.set_timer(_TYPING_PAUSE_S, lambda: self._browsing.search(text))
         else:
-            self._browsing.search("")
+            self._browsing.search(text, is_unfinished=False)
 
     def render_line(self, y: int) -> Strip:
         """Highlight the matches of the search, from the key on."""
@@ -161,6 +163,7 @@ class RecordsPane(Vertical):
         if self._view.width != self.size.width and self.dashboard.view is self._view:
             self._view.width = self.size.width
             self.dashboard.show_rows(columns=True)
+            self.dashboard.refresh_soon()
 
     def on_unmount(self) -> None:
         if self._view.browsing is not None:
@@ -184,22 +187,25 @@ class RecordsPane(Vertical):
         """Called with the rows of the table."""
         if self._view.browsing is not None:
             self._start_over_if_recreated(self._view.browsing)
-            line, text = self.query_one("#progress", Static), progress_text(self._view.browsing, self._view.arrived)
-            if line.content != text:
-                line.update(text, layout=False)
             browsing, page = self._view.browsing, self._view.browsing.page
+            self._show_status(status_parts(browsing, self._view.arrived))
             self._show_terms(browsing.terms)
-            line.set_class(bool(browsing.notice or page.notices or page.offline or browsing.error), "notice")
+            is_fault = browsing.error or browsing.search_fault
+            is_warning = is_fault or browsing.notice or page.notices or page.offline or page.progress.unexamined
+            self.query_one("#progress").set_class(bool(is_warning), "notice")
+
+    def _show_status(self, parts: Sequence[str]) -> None:
+        """The screen is arranged again only if the number of lines changes."""
+        line, lines = self.query_one("#progress", Static), _packed(parts, max(_LEAST_CELLS, self._view.width - 2))
+        if line.content != (text := "\n".join(lines)):
+            line.update(text, layout=str(line.content).count("\n") != text.count("\n"))
 
     def _show_terms(self, search: RecordSearch | None) -> None:
         """Show how the search was understood."""
         if search is self._shown_terms:
             return
         self._shown_terms, line = search, self.query_one("#terms", Static)
-        spans: list[Span] = []
-        for term in search.terms if search else ():
-            spans += [(" and " if spans else "search: ", MUTED), (neutral(term.description), KEY)]
-        line.update(content([spans]))
+        line.update(content([[("search: ", MUTED), (neutral(search.description), KEY)] if search else []]))
         line.display = search is not None
 
     def focus(self, scroll_visible: bool = True) -> Any:
@@ -209,41 +215,12 @@ class RecordsPane(Vertical):
         return self
 
 
-def progress_text(browsing: TopicBrowsing, arrived: int = 0) -> str:
-    """What is done, how far it is, and what can be done about it. `arrived`: the offsets written since the read."""
-    page, done = browsing.page, browsing.page.progress
-    if browsing.error is not None:
-        said = [browsing.error.message, browsing.error.hint] if browsing.items else []
-        said.append("press r to retry")
-        return neutral("; ".join(filter(None, said)))
-    parts = [browsing.notice, *page.notices[-1:]]
-    if page.offline:
-        parts.append(f"{counted(len(page.offline), 'offline partition')} not read")
-    if browsing.search_text:
-        rate = rate_count_text(done.records / done.seconds, "records") if done.seconds > 0 else ""
-        covered = f"searched {done.covered:,} of {done.total:,} offsets" if done.total else "searching"
-        found = f"{counted(done.records, 'record')}, {done.matched:,} match"
-        parts.append(", ".join(filter(None, (covered, found, rate))))
-    if browsing.is_following:
-        parts.append("following new records; press f to stop")
-    elif browsing.is_running:
-        parts.append("reading records; press x to stop")
-    elif arrived:
-        parts.insert(1, f"about {counted(arrived, 'new record')} not shown, press f to follow")
-        parts.append("" if page.is_first and page.is_last else _where(browsing))
-    elif page.held and not (browsing.search_text and page.is_first and page.is_last):
-        parts.append(_where(browsing))
-    if browsing.masks:
-        parts.append(f"masked: {' '.join(browsing.masks)}")
-    return neutral("; ".join(filter(None, parts)))
-
-
-def _where(browsing: TopicBrowsing) -> str:
-    page = browsing.page
-    if not page.records and not browsing.search_text:
-        return ""
-    if page.is_first and page.is_last:
-        return "all readable records" if page.offline else "all records"
-    if page.is_last:
-        return "newest records shown; press O for older ones"
-    return "oldest records shown; press N for newer ones" if page.is_first else "press O for older records, N for newer"
+def _packed(parts: Sequence[str], width: int) -> list[str]:
+    """Return the parts on lines of the width. Only a part that is longer than a line is divided."""
+    lines: list[str] = []
+    for part in parts:
+        if lines and cell_len(joined := f"{lines[-1]}; {part}") <= width:
+            lines[-1] = joined
+        else:
+            lines += textwrap.wrap(part, width, max_lines=_PART_LINES, placeholder="…")
+    return lines

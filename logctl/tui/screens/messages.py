@@ -13,6 +13,7 @@ from logctl.client.positions import parse_position
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
+from logctl.tui.records.range_texts import REST_KEY, no_match_text, range_titles
 from logctl.tui.records.record_address import parse_address
 from logctl.tui.records.record_rows import record_columns
 from logctl.tui.screens.causes import skip_actions
@@ -72,6 +73,12 @@ def _older(browsing: TopicBrowsing) -> None:
     if browsing.page.held and browsing.page.is_first:
         raise UsageError("there are no older records to show")
     browsing.older()
+
+
+def _search_rest(browsing: TopicBrowsing) -> None:
+    if browsing.terms is None:
+        raise UsageError("there is no search to continue", "press / to search")
+    browsing.search_rest()
 
 
 def _search_help(dashboard: Dashboard, items: Sequence[Item]) -> None:
@@ -233,19 +240,22 @@ def _choose_formats(dashboard: Dashboard, items: Sequence[Item]) -> None:
     view, browsing = cast("Messages", dashboard.view), _browsing(dashboard)
     before = browsing.format.forms
 
+    present = [f"{part}={form}" for part, form in before._asdict().items()]
+
+    def chosen(text: str) -> Forms:
+        return with_choices(before, [choice for choice in text.split() if choice not in present])
+
     def take(text: str, is_confirmed: bool) -> str:
-        forms = with_choices(before, text.split())
-        view.store.put(Reading(f"formats of {view.topic}", ReadItems((), facts={"forms": list(forms)})))
+        forms = chosen(text)
         browsing.show_as(forms)
+        view.store.put(Reading(f"formats of {view.topic}", ReadItems((), facts={"forms": list(forms)})))
         return ""
 
     lines = [
-        "Formats: string, short, int, long, float, double.",
+        "Formats: string, short, int, long, float, double, msgpack, cbor.",
         f"To keep a format, set logctl.format={view.topic}:key=long in the context.",
     ]
-    text = f"key={before.key} value={before.value}"
-    screen = AskScreen("Show numbers", lines, take, lambda text: with_choices(before, text.split()), text)
-    cast("DashboardApp", dashboard).push_screen(screen)
+    cast("DashboardApp", dashboard).push_screen(AskScreen("Formats", lines, take, chosen, " ".join(present)))
 
 
 def _read_ends(topic: str, partition: int | None, session: Session, visible: Sequence[str]) -> ReadItems:
@@ -281,11 +291,12 @@ class Messages(TopicPage):
         _EDIT,
         Action("messages.older", "Older records", _on_browsing(_older), "O", hint=False),
         Action("messages.newer", "Newer records", _on_browsing(lambda browsing: browsing.newer()), "N", hint=False),
+        Action("messages.rest", "Search the rest", _on_browsing(_search_rest), REST_KEY, hint=False),
         Action("messages.export", "Export", _export, "ctrl+e", SOME),
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
         Action("messages.produce", "Copy record to a topic", _produce, "K", ONE, _WRITES),
         Action("messages.no-columns", "Reset the columns", lambda app, items: _show_fields(app, ()), "", hint=False),
-        Action("messages.formats", "Show numbers", _choose_formats, "#", hint=False),
+        Action("messages.formats", "Formats", _choose_formats, "#", hint=False),
         Action("messages.configs", "Settings", _open_settings, "s", hint=False),
         Action("messages.stop", "Stop reading", _on_browsing(lambda browsing: browsing.stop()), "x", hint=False),
         Action("messages.again", "Reload records", _on_browsing(lambda browsing: browsing.again()), "r", hint=False),
@@ -347,15 +358,17 @@ class Messages(TopicPage):
         terms = self.browsing.terms if self.browsing else None
         return record_detail(item, width, terms.marks if terms else ())
 
+    def extents(self) -> Sequence[str]:
+        return () if self.browsing is None else range_titles(self.browsing)
+
     def notice(self) -> str:
         browsing = self.browsing
-        if browsing is None or (browsing.is_running and not browsing.is_following):
+        if browsing is None or (browsing.is_running and not browsing.page.is_followed):
             return "reading…"
         if browsing.error is not None:
             return self._refusal(browsing.error)
         if browsing.terms is not None:
-            hint = browsing.terms.hint and f"; {browsing.terms.hint}"
-            return f"no record matches the search for {browsing.terms.description}{hint}; esc clears the search"
+            return no_match_text(browsing)
         if browsing.page.offline:
             return "no records found; partitions without a leader could not be read"
         if any(held.end > held.first for held in browsing.page.held.values()):

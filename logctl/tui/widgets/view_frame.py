@@ -26,6 +26,7 @@ _READ_SETTINGS: Final = ("configs", "compaction", "quotas", "clients")
 """The views whose rows need the describe-configs permission."""
 _BORDER_LINES: Final = 2
 _BORDER_CELLS: Final = 4
+_LEAST_HEADING_CELLS: Final = 12
 _DETAIL_FROM_LINES: Final = 16
 _DETAIL_SHARES: Final = (0.38, 0.66)
 """The detail pane's most height, beside a long table and beside a short table."""
@@ -160,11 +161,28 @@ def _title(view: ResourceView, table: ItemTable | None, modes: Sequence[str], wi
         shown = f"{len(table.shown):,}"
         title.append((f"  {shown} of {table.total:,}" if len(table.shown) != table.total else f"  {shown}", ""))
         title += [(f"  {table.coverage.remark}", f"{WARNING} {STRONG}")] if table.coverage.remark else []
-        title += [(f"  {mode}", WARNING) for mode in (*modes, *([f"{table.marks:,} marked"] if table.marks else ()))]
+        marks = [f"{table.marks:,} marked"] if table.marks else []
+        if extents := view.extents():
+            return _title_with_extent(neutral(view.heading), title, extents, [*marks, *modes], width)
+        title += [(f"  {mode}", WARNING) for mode in (*modes, *marks)]
     return [
         (shortened(neutral(view.heading), max(width // 3, width - 2 * _BORDER_CELLS - width_of(title))), ""),
         *title,
     ]
+
+
+def _title_with_extent(heading: str, count: Line, extents: Sequence[str], modes: Sequence[str], width: int) -> Line:
+    """The extent is never cut: the heading is shortened for it, and the modes get the room that is left."""
+    room = width - 2 * _BORDER_CELLS - width_of(count) - 2
+    extent = next((text for text in extents if len(heading) + len(text) <= room), extents[-1])
+    heading = shortened(heading, max(_LEAST_HEADING_CELLS, room - len(extent)))
+    room -= len(heading) + len(extent)
+    title: list[Span] = [(heading, ""), *count, (f"  {extent}", "")]
+    for mode in modes:
+        if (cells := width_of([(f"  {mode}", "")])) <= room:
+            title.append((f"  {mode}", WARNING))
+            room -= cells
+    return title
 
 
 def _problem(view: ResourceView) -> Sequence[Line] | None:

@@ -106,7 +106,8 @@ def test_a_search_looks_at_the_whole_topic(node):
         dash.wait_for("newest records shown")
         dash.press("slash")
         dash.type("$.id=17")
-        screen = dash.wait_for("searched 3,000 of 3,000 offsets, 3,000 records, 1 match")
+        screen = dash.wait_for("searched all 3,000 records in 3 partitions")
+        assert "1 match " in screen
         assert "order-17 " in screen
         dash.press("escape")
         dash.wait_for("order-2999")
@@ -149,7 +150,7 @@ def test_what_is_masked_is_neither_shown_nor_found_nor_exported(node, tmp_path):
         assert "4111-" not in dash.wait_for('  "card": "***"')
         dash.press("escape", "slash")
         dash.type("4111-17")
-        dash.wait_for("searched 3,000 of 3,000 offsets, 3,000 records, 0 match")
+        assert "0 matches" in dash.wait_for("searched all 3,000 records in 3 partitions")
     assert all(json.loads(json.loads(line)["value"])["card"] == "***" for line in path.read_text().splitlines())
 
 

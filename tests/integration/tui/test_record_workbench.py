@@ -314,7 +314,7 @@ def test_pasted_json_and_a_field_find_their_record_and_new_records_are_counted(n
         dash.wait_for("all records")
         dash.press("/")
         dash.app.post_message(Paste('  "id": 7,\n  "total": 0.10,\n'))
-        dash.wait_for("20 records, 1 match")
+        dash.wait_for(" 1 match ")
         dash.wait_for("""search: the text '"id": 7, "total": 0.10,'""")
         dash.wait_until(lambda: any(style.underline for style in dash.styles()), "a highlighted match")
         dash.type("x")
@@ -326,9 +326,9 @@ def test_pasted_json_and_a_field_find_their_record_and_new_records_are_counted(n
         dash.wait_for('"id": 19,')
         dash.press("j", "j", "j", "j", "*")
         dash.wait_for("search: $.id == 19")
-        dash.wait_for("20 records, 1 match")
+        dash.wait_for(" 1 match ")
         fill(node.address, "pasted", [(b"late", b"1"), (b"late", b"2")])
-        dash.wait_for("about 2 new records not shown")
+        dash.wait_for("about 2 new records not searched, press A")
 
 
 def test_a_number_is_shown_and_its_tombstone_goes_to_every_partition_with_the_key(node):
@@ -336,7 +336,7 @@ def test_a_number_is_shown_and_its_tombstone_goes_to_every_partition_with_the_ke
     with dashboard(node.address, "messages", "numbered") as dash:
         dash.wait_for("000000000000002a")
         dash.press("#")
-        dash.wait_for("Show numbers")
+        dash.wait_for("Formats: string")
         dash.burst(*"key=long", "enter")
         dash.wait_until(lambda: [row["KEY"] for row in dash.rows()] == ["42", "42"], "keys as numbers")
         dash.press("e")

@@ -6,8 +6,11 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
-from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follow, newer, older, read_record
-from logctl.admin.records.search import parse_search
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.records import browse
+from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follow, newer, older, read_record, rest
+from logctl.admin.records.reading import RecordReading
+from logctl.admin.records.selection import RecordSelection
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import BEGINNING, END, parse_position
@@ -45,6 +48,11 @@ def last(pages):
     return page
 
 
+def searching(scan, text):
+    reading = RecordReading(ClusterTarget(), ConnectionSettings(()))
+    return scan._replace(selection=RecordSelection(reading, search=text))
+
+
 def values(page):
     return [one.record.value for one in page.records]
 
@@ -69,9 +77,22 @@ def test_pages_towards_the_end_have_each_record_once(scan):
 
 
 def test_gaps_and_markers_do_not_change_the_total_of_a_search(scan):
-    page = last(at_position(scan._replace(keep=parse_search("value=b1*")), END))
+    page = last(at_position(searching(scan, "value=b1*"), END))
     assert len(page.records) == 111
     assert page.progress[:4] == (620, 620, COUNT, 111)
+
+
+@pytest.mark.parametrize("listed", [5000, 10])
+def test_the_rest_of_a_search_counts_each_match_once(scan, monkeypatch, listed):
+    monkeypatch.setattr(browse, "LISTED_MATCHES", listed)
+    monkeypatch.setattr(browse, "_SEARCHED_OFFSETS", 20)
+    search = searching(scan, "value=b1*")
+    page = last(at_position(search, parse_position("130"), 5))
+    assert page.is_full
+    for _ in range(2):
+        page = last(rest(search, page))
+        assert (page.unsearched, page.progress.records, page.progress.matched) == (0, COUNT, 111)
+        assert (len(set(values(page))) == 111) == (listed == 5000)
 
 
 def test_a_partition_keeps_its_order_among_others(scan):
