@@ -21,6 +21,9 @@ if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
 
 
+FilterFormat = Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"]
+
+
 class PartitionOffsets(TypedDict):
     name: Annotated[str, "the topic name and partition number, such as orders-0"]
     topic: str
@@ -168,7 +171,9 @@ def copy(
             aliases=("-g",),
         ),
     ] = None,
-    key: Annotated[str | None, Argument("Copy only records whose key matches this shell pattern.", "PATTERN")] = None,
+    key: Annotated[
+        tuple[str, ...], Argument("Copy only records whose key matches one of these shell patterns.", "PATTERN")
+    ] = (),
     key_regex: Annotated[
         str | None, Argument("Copy only records whose key contains a match of this regular expression.", "REGEX")
     ] = None,
@@ -194,6 +199,17 @@ def copy(
     ] = None,
     tombstones: Annotated[bool, Argument("Copy only records whose value is null.")] = False,
     invert: Annotated[bool, Argument("Invert the record filters.")] = False,
+    decode: Annotated[bool, Argument("Let the filters see values as `record consume --decode` does.")] = False,
+    decode_key: Annotated[bool, Argument("Let the filters see keys as `record consume --decode-key` does.")] = False,
+    schema_file: Annotated[
+        str | None, Argument("Decode values for the filters with this schema.", "FILE[:MESSAGE]")
+    ] = None,
+    key_schema_file: Annotated[str | None, Argument("As --schema-file, for keys.", "FILE[:MESSAGE]")] = None,
+    key_format: Annotated[FilterFormat | None, Argument("The format in which the filters read keys.")] = None,
+    value_format: Annotated[FilterFormat | None, Argument("The format in which the filters read values.")] = None,
+    skip_unreadable: Annotated[
+        bool, Argument("Leave out and count the records that the filters cannot examine, instead of stopping.")
+    ] = False,
     rate: Annotated[float | None, Argument("Records to copy per second. Default: unlimited.")] = None,
     timestamps: Annotated[
         Literal["keep", "now"] | None,
@@ -234,15 +250,15 @@ def copy(
     stay byte for byte. The records of one source partition keep their order; records of different source partitions do
     not, even with the same key. Within one cluster, transactions deliver each record once; otherwise an interruption
     may repeat records. A record that the target refuses stops the copy. --to-origin reads the headers of Spring for
-    Apache Kafka, Connect, Streams, share groups and --origin-headers. Exits with 4 if a record had no usable origin, or
-    was deleted before it was read.
+    Apache Kafka, Connect, Streams, share groups and --origin-headers. Exits with 4 if a record had no usable origin,
+    was deleted before it was read, or was left out by --skip-unreadable.
     """
     given = {
         name: list(value) if isinstance(value, tuple) else value
         for name, value in dict(locals(), skip_record=None).items()
         if value or value == ""
     }
-    from logctl.admin.copying.arguments import CopyFilters
+    from logctl.admin.copying.arguments import CopyFilters, copy_decoding
     from logctl.admin.copying.operation import CopyRecords
     from logctl.admin.partitions.partitions import common_partitions, parse_partition_numbers
     from logctl.client.connection.client import parse_addresses
@@ -257,7 +273,7 @@ def copy(
         partitions = tuple(map(str, chosen or ()))
     cluster = ",".join(map(str, parse_addresses(from_bootstrap))) if from_bootstrap else from_context
     filters = CopyFilters(
-        key=key,
+        key=key[0] if len(key) == 1 and key[0] else list(key) or None,
         key_regex=key_regex,
         grep=grep,
         headers=list(headers),
@@ -265,7 +281,10 @@ def copy(
         tombstones=tombstones,
         invert=invert,
     )
+    parts = {"key": (key_format, decode_key, key_schema_file), "value": (value_format, decode, schema_file)}
+    if decoding := copy_decoding(parts):
+        filters["decoding"] = decoding
     keeps_timestamps = timestamps == "keep" if timestamps else not origin_headers
     selection = partitions, start, stop, offsets, max_messages, filters, group
     writing = origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
-    return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given)
+    return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given, skip_unreadable)

@@ -4,7 +4,7 @@
     logctl.key.schema.location              the same for keys, if these have another schema
     logctl.proto.path                       the folders of Protobuf imports, separated as in PATH
     logctl.mask                             masking rules, separated by blanks
-    logctl.format                           the topics whose keys or values are numbers (`records/topic_formats.py`)
+    logctl.format                           the formats of the keys and values of topics (`records/topic_formats.py`)
     partitioner                             the hash that places the keys of written records
 
 A flag takes the place of the context's setting, but masking rules add up: none of the context's is lost. Under rules

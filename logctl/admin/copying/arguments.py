@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any, Final, TypedDict, cast
+import os
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NotRequired, TypedDict, cast
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
@@ -12,20 +13,30 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.groups import COPY_GROUP_PREFIX
 from logctl.admin.listings.wording import counted, join_names, with_noun
+from logctl.common.errors import UsageError
 
 COPY_ACTION: Final = "copy.records"
 NAME_PREFIX: Final = "logctl-copy-"
 """Begins the transactional id of a copy, and the name of its temporary group."""
 
 
+class CopyDecoding(TypedDict):
+    """How the filters see records. Each entry is by part, 'key' or 'value'."""
+
+    forms: dict[str, str]
+    parts: list[str]  # those that schemas decode
+    files: dict[str, str]
+
+
 class CopyFilters(TypedDict):
-    key: str | None
+    key: str | list[str] | None
     key_regex: str | None
     grep: str | None
     headers: list[str]
     search: str | None
     tombstones: bool
     invert: bool
+    decoding: NotRequired[CopyDecoding]
 
 
 class CopyTarget(TypedDict):
@@ -33,7 +44,15 @@ class CopyTarget(TypedDict):
     is_empty: bool
 
 
-class RecordCopy(TypedDict):
+class _FilteredCopy(TypedDict, total=False):
+    """What a plan stores only if the copy has filters."""
+
+    planned_ms: int  # the time to which '2h ago' in the search refers
+    searched: str  # the filters in words
+    skips_unreadable: bool  # records that the filters cannot examine are left out
+
+
+class RecordCopy(_FilteredCopy):
     id: str  # names the stored progress
     request: str  # the digest by which a repeated command finds this copy
     given: dict[str, Any]  # the command's arguments, for hints
@@ -55,6 +74,24 @@ class RecordCopy(TypedDict):
     rate: float | None
     group: str | None
     repeats_because: str  # why the copy has no transactions; empty with transactions
+
+
+def copy_decoding(parts: Mapping[str, tuple[str | None, bool, str | None]]) -> CopyDecoding | None:
+    """Return None if nothing is given. `parts`: for 'key' and 'value', the format, whether to decode by schema ids,
+    and the schema file. Raises UsageError."""
+    decoding = CopyDecoding(forms={}, parts=[], files={})
+    for part, (form, by_id, file) in parts.items():
+        if file == "":
+            raise UsageError("the name of a schema file must not be empty")
+        if form not in (None, "string") and (by_id or file):
+            raise UsageError(f"--{part}-format {form} cannot be combined with a schema for {part}s")
+        if form:
+            decoding["forms"][part] = form
+        if file:
+            decoding["files"][part] = os.path.abspath(os.path.expanduser(file))  # a copy may resume in another folder
+        if by_id or file:
+            decoding["parts"].append(part)
+    return decoding if any(decoding.values()) else None
 
 
 def copies_in(plan: Plan) -> Iterator[RecordCopy]:
@@ -93,6 +130,13 @@ def copy_sentence(copy: RecordCopy, count: int | None = None, noun: str = "recor
 
 def spans_text(copy: RecordCopy) -> str:
     return join_names((f"{number}:{first}-{end}" for number, first, end in copy["spans"]), 8) or "none"
+
+
+def unreadable_advice(session: Session, given: dict[str, Any]) -> str:
+    """Return the hint for a record that the filters cannot examine."""
+    from logctl.admin.records.selection import FORMAT_ADVICE
+
+    return f"{FORMAT_ADVICE}; to leave such records out, run `{copy_command(session, given, skip_unreadable=True)}`"
 
 
 def copy_command(session: Session, given: dict[str, Any], **changed: Any) -> str:

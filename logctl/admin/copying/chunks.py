@@ -7,17 +7,17 @@ whole records, decide where each record goes. The bytes of key, value and header
 from __future__ import annotations
 
 import sys
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise, repeat
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from logctl.admin.copying.arguments import RecordCopy
 from logctl.admin.copying.origins import origin_headers
-from logctl.admin.copying.source import destinations, key_destinations
-from logctl.admin.records.filters import Keep
+from logctl.admin.copying.source import destinations, examined, key_destinations
 from logctl.client.consuming.read_errors import UnreadableBatch, partition_text
 from logctl.client.consuming.span_reader import Portion
 from logctl.client.deadline import now_ms
@@ -32,12 +32,19 @@ from logctl.wire.record_columns import Numbers
 from logctl.wire.record_list import read_records
 from logctl.wire.records import BatchHeader, Record, check_batch, read_varint, record_data, with_more_headers
 
+if TYPE_CHECKING:
+    from logctl.admin.records.selection import RecordSelection
+
 _DECODED_BYTES: Final = 3 << 20
 _RECORD_OBJECT_BYTES: Final = 200
 _PACE_S: Final = 0.25
 """With a rate, a chunk has the records of this time."""
 
 _Checked = tuple[memoryview, BatchHeader]
+
+
+class UnexaminedRecord(OperationFailed):
+    """The filters cannot examine a record."""
 
 
 class RefusedRecord(NamedTuple):
@@ -50,21 +57,23 @@ class RefusedRecord(NamedTuple):
 
 class CopyChunk(NamedTuple):
     """The copies of a source partition's next records, up to `until`. `unrouted`: the offsets of the dead letters
-    that go nowhere. `refused`: the record at `until`, if the copy must stop there."""
+    that go nowhere. `refused`: the record at `until`, if the copy must stop there. `unexamined`: the offset and
+    the reason of each record that is left out because the filters cannot examine it."""
 
     partition: int
     until: int
     batches: Sequence[tuple[TopicPartition, OutgoingBatch]] = ()
     unrouted: Sequence[int] = ()
     refused: RefusedRecord | None = None
+    unexamined: Sequence[tuple[int, str]] = ()
 
 
 class ChunkMaker:
     """`limits`: the largest batch of each target whose settings are known."""
 
-    def __init__(self, copy: RecordCopy, keep: Keep | None, limits: Mapping[str, int]) -> None:
-        self._copy, self._keep, self._limits = copy, keep, limits
-        self._needs_records = bool(keep or copy["to_origin"] or copy["origin_headers"])
+    def __init__(self, copy: RecordCopy, selection: RecordSelection | None, limits: Mapping[str, int]) -> None:
+        self._copy, self._selection, self._limits = copy, selection, limits
+        self._needs_records = bool(selection or copy["to_origin"] or copy["origin_headers"])
         is_altered = self._needs_records or copy["rate"]
         self._is_plain = copy["keeps_partitions"] and copy["keeps_timestamps"] and not is_altered
         self._most_records = max(1, int(copy["rate"] * _PACE_S)) if copy["rate"] else sys.maxsize
@@ -98,8 +107,15 @@ class ChunkMaker:
     def _selected(self, portion: Portion, records: list[Record], rows: SourceRows, codec: int) -> Iterator[CopyChunk]:
         copy, number = self._copy, portion.partition[1]
         kept = np.flatnonzero(rows.offsets < portion.until)
-        if self._keep:
-            kept = np.flatnonzero(list(map(self._keep, records[: len(kept)])))
+        doubts: list[tuple[int, str]] = []
+        refused = None
+        if self._selection:
+            matching, doubts = examined(self._selection, copy["source"], records[: len(kept)])
+            kept = np.array(matching, np.int64)
+        if doubts and not copy.get("skips_unreadable"):
+            (offset, reason), doubts = doubts[0], []
+            refused = RefusedRecord(number, offset, UnexaminedRecord(f"the record could not be examined: {reason}"))
+            kept = kept[rows.offsets[kept] < offset]
         if records:
             places = destinations(copy, number, [records[row] for row in kept.tolist()])
         else:
@@ -108,7 +124,14 @@ class ChunkMaker:
             rows = _with_origins(rows, portion.partition, records)
         for start in range(0, len(kept), self._most_records):
             part = slice(start, start + self._most_records)
-            yield self._routed(number, rows, kept[part], places[part], codec)
+            chunk = self._routed(number, rows, kept[part], places[part], codec)
+            passed = bisect_left(doubts, (chunk.until, ""))
+            yield chunk._replace(unexamined=doubts[:passed])
+            doubts = doubts[passed:]
+        if refused:
+            yield CopyChunk(number, refused.offset, refused=refused)
+        elif doubts:
+            yield CopyChunk(number, doubts[-1][0] + 1, unexamined=doubts)
 
     def _routed(
         self, number: int, rows: SourceRows, kept: Numbers, places: Sequence[TopicPartition | None], codec: int

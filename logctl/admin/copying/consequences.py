@@ -13,11 +13,19 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in
 from logctl.admin.copying.checks import known_settings
 from logctl.admin.copying.progress import remaining_copy
-from logctl.admin.copying.source import batch_records, committed_reader, destinations, record_test, source_session
+from logctl.admin.copying.source import (
+    batch_records,
+    committed_reader,
+    destinations,
+    examined,
+    selection_of,
+    source_session,
+)
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.key_placement import fitting_partitioners, newest_keys, partition_count, placement_warning
 from logctl.admin.records.record_view import find_registry
+from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
 from logctl.client.admin.configs import broker_settings
 from logctl.client.deadline import Deadline, now_ms
@@ -48,11 +56,15 @@ class _Sample:
         self.last: dict[str, dict[bytes | None, tuple[int, int]]] = {name: {} for name in copy["targets"]}
         self.sources: dict[tuple[bytes, TopicPartition], set[int]] = {}
         self.schemas: set[int | UUID] = set()
-        keep, budget = record_test(source, copy["source"], copy["filters"]), Deadline(_READ_S)
+        self.unexamined = UnexaminedRecords()
+        selection, budget = selection_of(source, copy), Deadline(_READ_S)
         for number, records in batch_records(committed_reader(source, copy["source"], copy["spans"], _SAMPLED_BYTES)):
-            if self.count >= _SAMPLED_RECORDS or (budget.expired and (self.count or keep)):
+            if self.count >= _SAMPLED_RECORDS or (budget.expired and (self.count or selection)):
                 return
-            kept = list(filter(keep, records))
+            matching, doubts = examined(selection, copy["source"], records)
+            kept = [records[index] for index in matching]
+            for offset, reason in doubts:
+                self.unexamined.add(copy["source"], number, offset, reason)
             for record, place in zip(kept, destinations(copy, number, kept), strict=True):
                 if place:
                     self._add(place[0], record)
@@ -80,6 +92,14 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             if copy["source_cluster_id"] != session.cluster.cluster_id:
                 yield from _foreign_schemas(session, source, sample.schemas)
                 session.deadline.renew()
+        if sample.unexamined.count:
+            fate = (
+                "leaves them out"
+                if copy.get("skips_unreadable")
+                else f"stops before them, unless {SKIP_OPTION} is given"
+            )
+            message = f"{'at least ' * (not sample.is_whole)}{sample.unexamined.sentence()}; the copy {fate}"
+            yield warning("records-unreadable", message, FORMAT_ADVICE, records=sample.unexamined.count)
         if not sample.is_whole:
             yield unknown(
                 f"only the first {counted(sample.count, 'record')} were checked for their age, keys and schema ids"

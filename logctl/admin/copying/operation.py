@@ -27,11 +27,12 @@ from logctl.admin.copying.arguments import (
     route_text,
     skipped_advice,
     spans_text,
+    unreadable_advice,
 )
 from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.progress import read_progress
 from logctl.admin.copying.selection import CopySelection
-from logctl.admin.copying.source import plain_filters, record_test, source_session
+from logctl.admin.copying.source import plain_filters, record_selection, source_session
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
@@ -41,6 +42,7 @@ from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.seals import own_settings
 from logctl.client.consuming.consumer import ConsumeOptions, partition_counts
+from logctl.client.deadline import now_ms
 from logctl.client.names import check_name, or_near
 from logctl.client.positions import PositionKind, parse_position, parse_spans, ranges
 from logctl.client.producing.partitioner import KEY_HASHES, partitioner_named
@@ -80,6 +82,7 @@ class CopyRecords(NamedTuple):
     allow_repeats: bool
     skip: str | None
     given: dict[str, Any]
+    skips_unreadable: bool = False
 
     def check(self) -> None:
         for name in filter(None, (self.source, self.target)):
@@ -90,7 +93,12 @@ class CopyRecords(NamedTuple):
             raise UsageError(f"--rate {self.rate:g}: the records per second must be a number above 0")
         if self.at_most is not None and self.at_most < 1:
             raise UsageError(f"-n {self.at_most}: the number of records must be 1 or more")
-        plain_filters(self.filters)._replace(search=bool if self.filters["search"] else None).keep()
+        filters = plain_filters(self.filters)
+        has_filters = filters._replace(inverted=filters.inverted and not self.filters["search"]).keep()
+        if not (has_filters or self.filters["search"]) and (self.skips_unreadable or "decoding" in self.filters):
+            option = "--skip-unreadable" if self.skips_unreadable else "an option for decoding"
+            hint = "decoding applies only to the filters: copies always have the source's bytes"
+            raise UsageError(f"{option} needs a record filter", hint)
         self._range()
 
     def _range(self) -> ConsumeOptions:
@@ -113,7 +121,7 @@ class CopyRecords(NamedTuple):
         decisive = self._replace(
             create=False, rate=None, allow_repeats=False, keeps_timestamps=True, skip=None, given={}
         )
-        return sha256(json.dumps(decisive).encode()).hexdigest()[:16]
+        return sha256(json.dumps(decisive[: self._fields.index("skips_unreadable")]).encode()).hexdigest()[:16]
 
     def _last_copy(self, session: Session) -> tuple[JournalledPlan, RecordCopy, bool] | None:
         """Return this machine's last copy with the same arguments, and whether that copy is over."""
@@ -156,7 +164,7 @@ class CopyRecords(NamedTuple):
     def _adjusted(self, copy: RecordCopy) -> RecordCopy:
         self._check_skip(copy)
         reason = copy["repeats_because"] or (_ON_REQUEST if self.allow_repeats else "")
-        return {
+        adjusted: RecordCopy = {
             **copy,
             "rate": self.rate,
             "keeps_timestamps": self.keeps_timestamps,
@@ -164,6 +172,9 @@ class CopyRecords(NamedTuple):
             "skip": self.skip,
             "given": self.given,
         }
+        if self.skips_unreadable or "skips_unreadable" in copy:
+            adjusted["skips_unreadable"] = self.skips_unreadable
+        return adjusted
 
     def interrupted(self, session: Session) -> JournalledPlan | None:
         """Return the unfinished copy's plan, with this command's options such as --rate."""
@@ -211,9 +222,8 @@ class CopyRecords(NamedTuple):
         warnings = list(self._warnings(source, is_same_cluster))
         creation, new_settings = self._creation(session, source, topic) if self.target else (Plan(""), {})
         selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
-        keep = record_test(source, self.source, self.filters)
-        if self.target is None or self.at_most:
-            selection.scan(keep, self.at_most, finds_origins=self.target is None)
+        planned_ms = now_ms()
+        searched = self._scanned(session, source, selection, planned_ms)
         if selection.origins:
             selection.leave_out(
                 checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
@@ -223,18 +233,33 @@ class CopyRecords(NamedTuple):
             raise OperationFailed("; ".join(selection.unrouted_sentences()), hint)
         warnings += [*selection.warnings, *selection.unrouted_sentences()]
         names = [self.target] if self.target else sorted(selection.origins)
-        if not selection.spans or (selection.count == 0 and not self.group):
+        if not selection.spans or (selection.count == 0 and not (self.group or selection.unexamined)):
             which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
-            notes = (f"topic {self.source} has no committed record {which}",)
+            notes = (
+                f"topic {self.source} has no committed record {which}" + f"; searched for {searched}" * bool(searched),
+            )
             return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
         copy = self._arguments(session, source, topic, selection.spans, names)
         copy["new_settings"] = new_settings
+        if searched:
+            copy.update({"planned_ms": planned_ms, "searched": searched, "skips_unreadable": self.skips_unreadable})
         warnings += self._repeat_warnings(session, copy)
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
         plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
         plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
+
+    def _scanned(self, session: Session, source: Session, selection: CopySelection, planned_ms: int) -> str:
+        """Read the records if the plan depends on them, and return the filters in words. Raises OperationFailed for a
+        record that the filters cannot examine."""
+        filters = record_selection(source, self.source, self.filters, planned_ms)
+        if self.target is None or self.at_most:
+            selection.scan(filters, self.at_most, finds_origins=self.target is None)
+        if selection.unexamined and not self.skips_unreadable:
+            message = f"nothing was copied: the filters cannot examine topic {self.source}, {selection.unexamined}"
+            raise OperationFailed(message, unreadable_advice(session, self.given))
+        return filters.description if filters else ""
 
     def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[str]:
         """Yield the warnings about the request. Raises UsageError for a topic that would be copied onto itself."""
@@ -338,6 +363,8 @@ def _copy_plan(copy: RecordCopy, count: int | None, lines: Sequence[str]) -> Pla
 def _summary(copy: RecordCopy) -> Iterator[str]:
     spans = spans_text(copy)
     yield f"offsets: {spans}; only committed records{' that match the filters' * any(copy['filters'].values())}"
+    if "searched" in copy:
+        yield f"filters: {copy['searched']}"
     if copy["skip"]:
         yield f"skipped: the refused record {copy['skip']}"
     by_key = f"by the {copy['partitioner']} hash of the key"

@@ -21,7 +21,8 @@ from logctl.common.system.private_folders import make_private_folder
 class CopyProgress:
     """`positions`: the next offset by partition. `expired`: the offsets that were deleted before they were read.
     `unrouted`: the dead letters without a usable origin. `refused`: PARTITION:OFFSET of the record that last stopped
-    the copy. `skipped`: the partition and the offset of each record that --skip-record has left out."""
+    the copy. `skipped`: the partition and the offset of each record that --skip-record has left out.
+    `unexamined`: the records that --skip-unreadable has left out, and `unexamined_examples` the first of them."""
 
     positions: dict[str, int] = field(default_factory=dict)
     target_ids: dict[str, str] = field(default_factory=dict)
@@ -29,6 +30,8 @@ class CopyProgress:
     unrouted: int = 0
     refused: str = ""
     skipped: list[list[int]] = field(default_factory=list)
+    unexamined: int = 0
+    unexamined_examples: list[str] = field(default_factory=list)
 
 
 def read_progress(copy: RecordCopy) -> CopyProgress | None:

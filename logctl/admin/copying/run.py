@@ -27,15 +27,18 @@ from logctl.admin.copying.arguments import (
     copy_resource,
     progress_group,
     skipped_advice,
+    spans_text,
     targets_text,
     transactional_id_of,
+    unreadable_advice,
 )
 from logctl.admin.copying.checks import check_group, check_topics, known_settings
-from logctl.admin.copying.chunks import ChunkMaker, CopyChunk, RefusedRecord
+from logctl.admin.copying.chunks import ChunkMaker, CopyChunk, RefusedRecord, UnexaminedRecord
 from logctl.admin.copying.progress import CopyProgress, read_progress, save_progress
-from logctl.admin.copying.source import committed_reader, plain_filters, record_test, refuse_cancelled, source_session
+from logctl.admin.copying.source import committed_reader, refuse_cancelled, selection_of, source_session
 from logctl.admin.copying.writer import CopyWriter
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.selection import FORMAT_ADVICE, UnexaminedRecords
 from logctl.admin.restoring.interim import limit_of
 from logctl.client.admin.groups import delete_group
 from logctl.client.admin.offsets import alter_offsets, stable_offsets
@@ -76,6 +79,7 @@ class _CopyRun:
         self._total = self._left()
         self._reached: dict[int, int] = {}
         self._unrouted: list[tuple[int, int]] = []
+        self._unexamined: list[tuple[int, int, str]] = []
         self._expired: list[tuple[int, int, int]] = []
         self._transaction: TransactionalProducer | None = None
         self._count = 0
@@ -181,6 +185,7 @@ class _CopyRun:
             rate.charge(sum(batch.count for _, batch in chunk.batches))
             self._reached[chunk.partition] = chunk.until
             self._unrouted += [(chunk.partition, offset) for offset in chunk.unrouted]
+            self._unexamined += [(chunk.partition, *doubt) for doubt in chunk.unexamined]
             writer.write(chunk)
             if (self._age.expired or rate.wait_s) and self._commit(writer):
                 left = self._left()
@@ -190,7 +195,7 @@ class _CopyRun:
         refuse_cancelled(self._session)
         refused = min(writer.refused, key=lambda record: record[:2], default=None)
         if refused and (not is_committed or self._committed[refused.partition] < refused.offset):
-            self._reached, self._unrouted, self._expired = {}, [], []
+            self._reached, self._unrouted, self._expired, self._unexamined = {}, [], [], []
             self._fence()
             self._read_positions()
             return (yield from self._copy_up_to({refused.partition: refused.offset})) or refused
@@ -200,7 +205,7 @@ class _CopyRun:
         copy, source = self._copy, self._source
         settings = known_settings(self._session, copy["targets"])
         limits = {name: limit_of(known.values, "max.message.bytes") for name, known in settings.items()}
-        maker = ChunkMaker(copy, record_test(source, copy["source"], copy["filters"]), limits)
+        maker = ChunkMaker(copy, selection_of(source, copy), limits)
         reader = committed_reader(
             source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
         )
@@ -253,7 +258,12 @@ class _CopyRun:
         progress.positions = {str(number): offset for number, offset in self._committed.items()}
         progress.unrouted += sum(offset < self._committed[number] for number, offset in self._unrouted)
         progress.expired += sum(end - first for number, first, end in self._expired if end <= self._committed[number])
-        self._reached, self._unrouted, self._expired = {}, [], []
+        unexamined = UnexaminedRecords(progress.unexamined, progress.unexamined_examples)
+        for number, offset, reason in self._unexamined:
+            if offset < self._committed[number]:
+                unexamined.add(copy["source"], number, offset, reason)
+        progress.unexamined, progress.unexamined_examples = unexamined.count, unexamined.examples
+        self._reached, self._unrouted, self._expired, self._unexamined = {}, [], [], []
         save_progress(copy, progress)
 
     def _abort(self) -> None:
@@ -295,6 +305,10 @@ class _CopyRun:
             message = f"skipped {counted(len(progress.skipped), 'refused record')} of topic {name}"
             advice = skipped_advice(self._session, self._copy, progress.skipped)
             yield Remains(warning("records-skipped", message, advice, topic=name, records=len(progress.skipped)))
+        if progress.unexamined:
+            message = UnexaminedRecords(progress.unexamined, progress.unexamined_examples).sentence()
+            found = warning("records-not-examined", message, FORMAT_ADVICE, topic=name, records=progress.unexamined)
+            yield Remains(found, fails=True)
         if progress.unrouted:
             message = f"left out {counted(progress.unrouted, 'record')} of topic {name} without a usable origin"
             advice = "to copy such records, select them and name a target"
@@ -309,18 +323,24 @@ class _CopyRun:
             parts.append(f"earlier runs had finished {counted(earlier, 'offset')}")
             if copy["group"]:
                 parts.append("records written since the copy began wait for the next run")
-        elif not self._count and any(copy["filters"].values()):
-            parts.append(f"no record matches {plain_filters(copy['filters']).description() or 'the filters'}")
+        if any(copy["filters"].values()):
+            searched = copy.get("searched") or "the filters"
+            is_empty = not (self._count or earlier)
+            parts.append(f"no record matches {searched}" if is_empty else f"searched for {searched}")
+            parts.append(f"offsets read: {spans_text(copy)}")
+            if copy["group"]:
+                parts.append(f"group {copy['group']} has also moved past the records that do not match")
         return "; ".join(parts)
 
     def _refusal(self, refused: RefusedRecord) -> LogctlError:
         (partition, offset, cause), name = refused, self._copy["source"]
         command = copy_command(self._session, self._copy["given"], skip_record=self._progress.refused)
         skip = f"to leave the record out, run `{command}`"
+        hint = f"change the target's settings, and repeat the command to continue; {skip}"
         error = OperationFailed(
             f"the copy stopped after {counted(self._count, 'record')}, at topic {name}, partition {partition}, "
             f"offset {offset}: {cause.message}",
-            f"change the target's settings, and repeat the command to continue; {skip}",
+            unreadable_advice(self._session, self._copy["given"]) if isinstance(cause, UnexaminedRecord) else hint,
         )
         error.kafka_name, error.kafka_message = cause.kafka_name, cause.kafka_message
         return error

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.origins import origin_of
-from logctl.admin.copying.source import batch_records, committed_reader
+from logctl.admin.copying.source import batch_records, committed_reader, examined
 from logctl.admin.listings.wording import counted, join_names, with_noun
-from logctl.admin.records.filters import Keep
 from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.consuming.batch_reader import BatchReader
 from logctl.client.consuming.consumer import ConsumeOptions
@@ -19,16 +18,21 @@ from logctl.client.consuming.span_reader import deleted_text
 from logctl.client.positions import PositionKind, TopicPartition, ranges
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
+if TYPE_CHECKING:
+    from logctl.admin.records.selection import RecordSelection
+
 _MOST_ORIGINS: Final = 1000
 
 
 class CopySelection:
     """`spans`: partition, first offset and end. After `scan`, `count` has the selected records, `origins` the dead
-    letters by topic, and `unrouted` the other dead letters by reason."""
+    letters by topic, and `unrouted` the other dead letters by reason. `unexamined`: the first record that the filters
+    cannot examine, in words."""
 
     def __init__(self, source: Session, topic: str, options: ConsumeOptions, group: str | None) -> None:
         self._source, self._topic = source, topic
         self.count: int | None = None
+        self.unexamined = ""
         self.origins, self.unrouted = Counter[str](), Counter[str]()
         self._examples: dict[str, str] = {}
         committed = self._offsets_of(group) if group else {}
@@ -65,7 +69,7 @@ class CopySelection:
             raise failure
         return {place: entry.offset for place, entry in offsets.get(group, {}).items()}
 
-    def scan(self, keep: Keep | None, at_most: int | None, *, finds_origins: bool) -> None:
+    def scan(self, selection: RecordSelection | None, at_most: int | None, *, finds_origins: bool) -> None:
         """Count the selected records, and end the spans behind the first `at_most` of them."""
         self.count, read = 0, 0
         reached = {number: first for number, first, _ in self.spans}
@@ -73,8 +77,13 @@ class CopySelection:
             for number, records in batch_records(committed_reader(self._source, self._topic, self.spans)):
                 read += len(records)
                 show(f"read {counted(read, 'record')} of topic {self._topic} for the preview")
-                kept = list(filter(keep, records))[: None if at_most is None else at_most - self.count]
+                matching, doubts = examined(selection, self._topic, records)
+                kept = [records[index] for index in matching[: None if at_most is None else at_most - self.count]]
                 self.count += len(kept)
+                for offset, reason in doubts[:1]:
+                    if self.count != at_most or offset < kept[-1].offset:
+                        self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
+                        reached[number] = doubts[-1][0] + 1  # so that the copy counts these records
                 for record in kept if finds_origins else ():
                     origin = origin_of(record)
                     counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
@@ -84,7 +93,8 @@ class CopySelection:
                     message = f"the headers in topic {self._topic} name more than {_MOST_ORIGINS:,} origins"
                     raise Declined(message, "select fewer dead letters, for example with --header")
                 if kept:
-                    reached[number] = kept[-1].offset + 1
+                    last = kept[-1].offset + 1
+                    reached[number] = last if self.count == at_most else max(last, reached[number])
                 if self.count == at_most:
                     self.spans = [[partition, first, reached[partition]] for partition, first, _ in self.spans]
                     break

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Final
+from functools import partial
+from typing import TYPE_CHECKING, Final
 
-from logctl.admin.contexts.record_settings import listed_words, record_settings
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import mirror_side
 from logctl.admin.copying.arguments import CopyFilters, RecordCopy
 from logctl.admin.copying.origins import origin_of
-from logctl.admin.records.filters import Filters, Keep
+from logctl.admin.records.filters import Filters
+from logctl.admin.records.search_terms import Unexamined
 from logctl.client.consuming.consumer import partition_counts
 from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.positions import TopicPartition
@@ -19,6 +20,9 @@ from logctl.client.producing.partitioner import key_hashes
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled
 from logctl.wire.records import Record
+
+if TYPE_CHECKING:
+    from logctl.admin.records.selection import RecordSelection
 
 _FETCHED_BYTES: Final = 8 << 20
 """From all brokers together."""
@@ -70,22 +74,40 @@ def plain_filters(given: CopyFilters) -> Filters:
     return Filters(given["key"], given["key_regex"], given["grep"], headers, given["tombstones"], given["invert"])
 
 
-def record_test(source: Session, topic: str, given: CopyFilters) -> Keep | None:
-    """Return the filters as one test, which sees a record as `record consume` does: masked, with numbers as text."""
+def record_selection(source: Session, topic: str, given: CopyFilters, now_ms: int | None) -> RecordSelection | None:
+    """Return the selection that `record consume` has for the same options; None without filters. Formats and schema
+    files of the context are those of the user who runs the copy. Raises UsageError."""
     if not any(given.values()):
         return None
-    from logctl.admin.records.record_view import record_view
-    from logctl.admin.records.search import parse_search
-    from logctl.admin.records.topic_formats import FORMAT_PROPERTY, TopicFormat, formats_of
+    from logctl.admin.records.reading import DecodingChoice, RecordReading
+    from logctl.admin.records.selection import RecordSelection
 
-    view = record_view(*record_settings(source.target, source.connection_settings)).connect(source)
-    search = parse_search(given["search"], view.decoder) if given["search"] else None
-    keep = plain_filters(given)._replace(search=search).keep()
-    rules = listed_words(source.target, source.connection_settings, FORMAT_PROPERTY)
-    if keep is None or not (rules or view.masked):
-        return keep
-    decoded, masked = TopicFormat(formats_of(topic, rules), None).decoded, view.masked
-    return lambda record: keep(masked(decoded(record)) if masked else decoded(record))
+    choice = DecodingChoice(**given["decoding"]) if "decoding" in given else DecodingChoice()
+    reading = RecordReading(source.target, source.connection_settings, choice).connect(source, [topic])
+    selection = RecordSelection(reading, plain_filters(given), given["search"], now_ms=now_ms)
+    return selection if selection.keep else None
+
+
+def selection_of(source: Session, copy: RecordCopy) -> RecordSelection | None:
+    return record_selection(source, copy["source"], copy["filters"], copy.get("planned_ms"))
+
+
+def examined(
+    selection: RecordSelection | None, topic: str, records: Sequence[Record]
+) -> tuple[list[int], list[tuple[int, str]]]:
+    """Return the indexes of the matching records, and the offset and the reason of each record that cannot be examined.
+    Raises the registry's errors."""
+    if selection is None:
+        return list(range(len(records))), []
+    matching, doubts = [], []
+    keep = selection.keep if selection.keep and selection.is_plain(topic) else partial(selection.selected, topic)
+    for index, record in enumerate(records):
+        try:
+            if keep(record):
+                matching.append(index)
+        except Unexamined as error:
+            doubts.append((record.offset, str(error)))
+    return matching, doubts
 
 
 def destinations(copy: RecordCopy, partition: int, records: Sequence[Record]) -> list[TopicPartition | None]:

@@ -73,7 +73,7 @@ def _substitute(value: Any) -> Any:
         return value.value
     if kind == "UndefinedType":
         return None
-    if type(value).__str__ is object.__str__:
+    if not any("__str__" in vars(base) for base in type(value).__mro__[:-1]):
         raise ValueError(f"a value of the type {kind} has no form in JSON")
     return str(value)
 

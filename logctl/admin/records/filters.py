@@ -33,8 +33,8 @@ Matches = Callable[[str], object]
 
 class Filters(NamedTuple):
     """What a wanted record is like; every filter that is given must hold. `key`: a pattern, or several of which one
-    must match. `headers` are 'name' (there is one) or 'name=PATTERN' (one of that name matches). `inverted`: the records
-    that are not like that."""
+    must match. `headers` are 'name' (there is one) or 'name=PATTERN' (one of that name matches). `inverted`: the
+    records that are not like that."""
 
     key: str | Sequence[str] | None = None
     key_regex: str | None = None

@@ -7,15 +7,18 @@ filters swaps only matches and misses.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.fast_search import prefilter
 from logctl.admin.records.filters import Filters
 from logctl.admin.records.search import parse_search
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, RegexTerm, Term, TextTerm
 
 if TYPE_CHECKING:
     from logctl.admin.records.reading import RecordReading
+    from logctl.client.consuming.span_reader import Prefilter
     from logctl.wire.records import Record
 
 SKIP_OPTION: Final = "--skip-unreadable"
@@ -59,6 +62,14 @@ class RecordSelection:
     def is_plain(self, topic: str) -> bool:
         """Whether `prepared` has nothing to do for the topic."""
         return self.reading.is_plain(topic) and not (self._searched_parts and self.reading.may_hide_registry_fault)
+
+    def prefilter_in(self, topic: str) -> Prefilter | None:
+        """Return the quick test that drops certain misses before `keep`; None if the topic's records are changed."""
+        return self._prefilter if self.is_plain(topic) else None
+
+    @cached_property
+    def _prefilter(self) -> Prefilter | None:
+        return prefilter(self.tree, self.reading.decoder)
 
     def selected(self, topic: str, stored: Record) -> Record | None:
         """Return the prepared record if it matches, else None. Raises Unexamined, and the registry's errors."""

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from enum import Enum
 from functools import partial
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -33,8 +33,7 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.records.filters import Keep
-    from logctl.admin.records.text import Forms
+    from logctl.admin.records.selection import RecordSelection
     from logctl.cli.record.output import Printed
     from logctl.client.consuming.consumer import ConsumeOptions
 
@@ -57,6 +56,12 @@ class Form(str, Enum):  # noqa: UP042
     LONG = "long"
     FLOAT = "float"
     DOUBLE = "double"
+    MSGPACK = "msgpack"
+    CBOR = "cbor"
+
+
+_OUTPUT_FORMATS: Final = frozenset(("string", "hex", "base64", "json"))
+"""The formats that decode nothing."""
 
 
 def _if_given(context: typer.Context, parameter: typer.CallbackParam, form: Form) -> str | None:
@@ -65,7 +70,10 @@ def _if_given(context: typer.Context, parameter: typer.CallbackParam, form: Form
     return None if source is None or source.name == "DEFAULT" else Form(form).value
 
 
-_FORMAT_HELP = "Output encoding of record {}. Numbers are those of Java's serializers, and filters see them as text."
+_FORMAT_HELP = (
+    "Encoding of record {}. Numbers are those of Java's serializers; filters see numbers as text, and msgpack and cbor "
+    "as JSON."
+)
 KeyFormat = Annotated[Form | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"), callback=_if_given)]
 ValueFormat = Annotated[
     Form | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"), callback=_if_given)
@@ -150,9 +158,12 @@ Follow = Annotated[
     typer.Option("-f", "--follow", help="Do not stop at the end of the topic: wait for new records and partitions."),
 ]
 KeyPattern = Annotated[
-    str | None,
+    list[str] | None,
     typer.Option(
-        "--key", metavar="PATTERN", help="Read only records whose key matches this shell pattern, such as 'order-*'."
+        "--key",
+        metavar="PATTERN",
+        help="Read only records whose key matches this shell pattern, such as 'order-*'. "
+        "May be repeated, for any of several keys.",
     ),
 ]
 KeyRegex = Annotated[
@@ -187,6 +198,13 @@ SearchText = Annotated[
         help="Read only records that contain this text, in any case; pasted JSON matches with any spacing. Operators "
         "add conditions: 'refund $.total>100 !key=test-*' finds records that contain refund, have a JSON field total "
         "above 100, and have no key that starts with test-.",
+    ),
+]
+SkipUnreadable = Annotated[
+    bool,
+    typer.Option(
+        "--skip-unreadable",
+        help="With --group: move past the records that the filters cannot examine, instead of stopping before them.",
     ),
 ]
 Offsets = Annotated[
@@ -240,6 +258,7 @@ def consume_command(
     search: SearchText = None,
     tombstones: Annotated[bool, typer.Option("--tombstones", help="Read only records whose value is null.")] = False,
     invert: Annotated[bool, typer.Option("--invert", help="Invert the record filters, as grep -v does.")] = False,
+    skips_unreadable: SkipUnreadable = False,
     count: Annotated[bool, typer.Option("-c", "--count", help="Print only the number of matching records.")] = False,
     form: RecordOutput = RecordForm.VALUE,
     key_form: KeyFormat = Form.STRING,
@@ -260,8 +279,8 @@ def consume_command(
 
     Details:
     The order within a partition is kept. A record must match all filters. Masking rules (the property logctl.mask) hide
-    parts of the records. Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer and
-    kafka-console-share-consumer.
+    parts of the records. Exits with 4 if a record could not be decoded, or examined by a filter. Replaces
+    kafka-console-consumer and kafka-console-share-consumer.
 
     \b
     Examples (--group commits offsets, --share-group accepts records):
@@ -287,21 +306,23 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     implied = {"partitions": partitions, "start": given.since, "stop": given.until}
     share.check_share_options(given.share_group, typed | {name for name, value in implied.items() if value})
     _check_group(given.group, given.count, partitions)
-    filters = given.key, given.key_regex, given.grep, tuple(given.headers or ()), given.tombstones, given.invert
-    keep, words = _filtered(session, given.search, *filters)
     form, is_shared = given.form, given.share_group is not None
     flags = {part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag}
-    printed = _printed(form, _shape(given), given.formatter, flags, given.null_value, is_shared)._replace(
-        searched=words
-    )
+    printed = _printed(form, _shape(given), given.formatter, flags, given.null_value, is_shared)
     reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
     decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
+    selection = _selection(session, given, flags, decoded, reading)
     idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
     options = _options(session, span, partitions, given.at_most, given.isolation, given.follow, idle)
     options = _with_offsets(options, given.offsets, given.group)
     chosen, matches = _topics(session, names, given.include)
-    printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags, reading)
-    options = options._replace(keep=keep, wants_topic=matches)
+    if selection is not None:
+        from logctl.cli.record.decoded import ReportedSelection
+
+        selection.reading.connect(session, chosen)
+        decoding = ReportedSelection(selection, None if given.skips_unreadable else given.group)
+        printed = printed._replace(decoding=decoding, span=_span_text(given, options))
+    options = options._replace(wants_topic=matches)
     warn_of_consume_options(given, typed, _shape(given))
     if not is_shared:
         return read_records(session, given.group, chosen, options, printed, given.count)
@@ -327,26 +348,59 @@ def _span(given: SimpleNamespace, typed: set[str]) -> tuple[str, str | None]:
     return since or ("beginning" if given.from_beginning else given.start), until or given.stop
 
 
-def _filtered(session: Session, search: str | None, *fields: Any) -> tuple[Keep | None, str]:
-    """Return the test of records, and its terms and patterns in words for a read without a match. `fields`: those of
-    `Filters`."""
-    from logctl.admin.records.filters import Filters
-    from logctl.cli.record.output import searched
+def _selection(
+    session: Session, given: SimpleNamespace, flags: dict[str, str], decoded: list[str], reading: schema.SchemaReading
+) -> RecordSelection | None:
+    """Return None if nothing is decoded, masked or filtered. Raises UsageError."""
+    from logctl.cli.record.output import has_settings
 
-    filters = Filters(*fields)
-    terms, words = searched(session, search, filters.inverted)
-    keep = filters._replace(search=terms).keep()
+    fields = tuple(given.key or ()), given.key_regex, given.grep, tuple(given.headers or ())
+    has_filters = fields != ((), None, None, ()) or given.search or given.tombstones or given.invert
+    if given.skips_unreadable and not (has_filters and given.group):
+        raise UsageError("--skip-unreadable needs --group and a record filter", "a read without a group never stops")
+    if not (has_filters or decoded or {*flags.values()} - _OUTPUT_FORMATS or has_settings(session)):
+        return None
+    from logctl.admin.records.filters import Filters
+    from logctl.admin.records.reading import DecodingChoice, RecordReading
+    from logctl.admin.records.selection import RecordSelection
+
+    forms = {"key": "string", "value": "string"} if given.form is RecordForm.RAW else flags
+    choice = DecodingChoice(forms, decoded, reading.files, reading.proto_path, reading.avro_json)
+    filters = Filters(*fields, given.tombstones, given.invert)
+    selection = RecordSelection(
+        RecordReading(session.target, session.connection_settings, choice), filters, given.search
+    )
     for sentence in filters.warnings():
         session.front_end.warn(sentence)
-    return keep, " and ".join(filter(None, (words, filters.description())))
+    return selection
+
+
+def _span_text(given: SimpleNamespace, options: ConsumeOptions) -> str:
+    """Return the range that is read, in words."""
+    from logctl.admin.listings.units import iso_time
+    from logctl.admin.listings.wording import counted, with_noun
+    from logctl.client.positions import Position, PositionKind
+
+    def words(position: Position) -> str:
+        if position.kind is PositionKind.TIME:
+            return iso_time(position.value)
+        if position.kind is PositionKind.BEFORE_END:
+            return f"{counted(position.value, 'record')} before each partition's end"
+        if position.kind is PositionKind.OFFSET:
+            return f"offset {position.value}"
+        return "the end" if position.kind is PositionKind.END else "the beginning"
+
+    if given.offsets:
+        return f"offsets {given.offsets}"
+    start = f"the offsets of group {given.group}" if given.group else words(options.start)
+    span = f"from {start} on" if options.stop is None else f"from {start} to {words(options.stop)}"
+    return f"{with_noun('partition', list(map(str, options.partitions)))}, {span}" if options.partitions else span
 
 
 def _decoded_parts(
     form: RecordForm, flags: dict[str, str], wanted: dict[str, bool], reading: schema.SchemaReading
 ) -> list[str]:
     """Return the parts to decode. Raises UsageError for a format that shows stored bytes instead."""
-    from logctl.admin.records.numbers import NUMBER_FORMATS
-
     wanted = {part: is_wanted or reading.files[part] is not None for part, is_wanted in wanted.items()}
     if reading.avro_json and not any(wanted.values()):
         raise UsageError("--avro-json needs a schema", "add --decode or --schema-file")
@@ -356,35 +410,9 @@ def _decoded_parts(
             other = "-o raw" if form is RecordForm.RAW else f"--{part}-format {chosen}"
             by_id, by_file = ("--decode-key", "--key-schema-file") if part == "key" else ("--decode", "--schema-file")
             raise UsageError(f"{by_file if reading.files[part] else by_id} cannot be combined with {other}")
-        if chosen in NUMBER_FORMATS and form is RecordForm.RAW:
+        if chosen not in _OUTPUT_FORMATS and form is RecordForm.RAW:
             raise UsageError(f"--{part}-format {chosen} cannot be combined with -o raw")
     return [part for part, is_wanted in wanted.items() if is_wanted]
-
-
-def _with_decoding(
-    session: Session,
-    printed: Printed,
-    topics: list[str],
-    decoded: list[str],
-    flags: dict[str, str] | None,
-    reading: schema.SchemaReading,
-) -> Printed:
-    """Add what turns keys and values into text, if any need that. `flags` is None for stored bytes."""
-    from logctl.admin.records.numbers import NUMBER_FORMATS
-    from logctl.cli.record.output import topic_forms
-
-    if flags is None:
-        return printed
-    usual, chosen = topic_forms(session), dict.fromkeys(decoded, "string") | flags
-
-    def forms_of(topic: str) -> Forms:
-        return usual(topic)._replace(**chosen)
-
-    if not decoded and not any(form in NUMBER_FORMATS for topic in topics for form in forms_of(topic)):
-        return printed
-    from logctl.cli.record.decoded import RecordDecoding
-
-    return printed._replace(decoding=RecordDecoding(session, topics, decoded, forms_of, reading))
 
 
 def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:
@@ -421,7 +449,6 @@ def _options(
     follow: bool,
     idle: str | None,
 ) -> ConsumeOptions:
-    from logctl.cli.record.output import masked
     from logctl.client.consuming.consumer import ConsumeOptions
     from logctl.client.positions import END, PositionKind, parse_position
 
@@ -443,7 +470,6 @@ def _options(
         isolation is Isolation.COMMITTED,
         session.timeout_s,
         idle_s=None if idle is None else parse_duration_s(idle),
-        prepare=masked(session),
         rewinds=True,
     )
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.text import BatchWriter, Forms
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
@@ -21,23 +21,32 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked
-    from logctl.admin.records.search import RecordSearch
-    from logctl.cli.record.decoded import RecordDecoding
+    from logctl.cli.record.decoded import ReportedSelection
 
 
 class Printed(NamedTuple):
     """How records are written: `head` goes before the first one. `counted_as_json`: a count is a JSON object.
-    `decoding` reports the records that it could not decode. `searched`: the terms of --search, in words."""
+    `decoding` reports the records that it could not decode. `span`: the range that is read, in words."""
 
     write: BatchWriter
     head: bytes = b""
     counted_as_json: bool = False
-    decoding: RecordDecoding | None = None
-    searched: str = ""
+    decoding: ReportedSelection | None = None
+    span: str = ""
 
 
 def _has_properties(session: Session) -> bool:
     return session.context is not None or bool(session.target.command_config or session.target.properties)
+
+
+def has_settings(session: Session) -> bool:
+    """Whether the context or the flags set masks or formats. Raises UsageError."""
+    if not _has_properties(session):
+        return False
+    from logctl.admin.contexts.record_settings import listed_words
+
+    names = "logctl.mask", "logctl.format"
+    return any(listed_words(session.target, session.connection_settings, name) for name in names)
 
 
 def masked(session: Session) -> Masked | None:
@@ -62,51 +71,61 @@ def topic_forms(session: Session) -> Callable[[str], Forms]:
     return lambda topic: formats_of(topic, rules)
 
 
-def searched(session: Session, text: str | None, is_inverted: bool) -> tuple[RecordSearch | None, str]:
-    """Return the test for a search, which decodes with the schemas of the context and the flags, and the search in
-    words, for the message that nothing matched. Raises UsageError."""
-    if text is None:
-        return None, ""
-    from logctl.admin.contexts.record_settings import record_settings
-    from logctl.admin.records.record_view import record_view
-    from logctl.admin.records.search import parse_search
-
-    decoder = record_view(*record_settings(session.target, session.connection_settings)).connect(session).decoder
-    search = parse_search(text, decoder)
-    if search is None:
-        return None, ""
-    if is_inverted:
-        return search, f"anything but {search.description}"
-    return search, "; ".join(filter(None, (search.description, search.hint)))
-
-
 class Search:
     """How many were read and kept so far; shown at a terminal while most records are filtered out."""
 
-    def __init__(self, consumer: Consumer, shown: bool, decoding: RecordDecoding | None = None) -> None:
-        self._decoding = decoding
+    def __init__(self, consumer: Consumer, options: ConsumeOptions, printed: Printed, is_count: bool = False) -> None:
+        self._decoding = printed.decoding
+        self._span = printed.span
+        self._at_most = options.at_most
         self._consumer = consumer
         self._all = consumer.ahead
-        self._shown = shown
+        self._shown = is_count or options.keep is not None
         self._progress = output.Progress()
         self.matched = 0
+
+    def printable(self, event: Delivered) -> Delivered:
+        """Return the event without the records behind one at which a group stops."""
+        is_last = self.matched + len(event.records) == self._at_most
+        return self._decoding.printable(event, is_last) if self._decoding else event
 
     def saw(self, event: Delivered) -> None:
         self.matched += len(event.records)
         for warning in self._decoding.warnings(event) if self._decoding else ():
             self.clear()
             output.warn(warning)
+        if self._decoding:
+            self._decoding.count_unexamined(event, self._consumer)
         if self._shown and self._progress.due():
             self._progress.show_line(self._sentence())
 
     def clear(self) -> None:
         self._progress.clear()
 
+    def note_result(self, is_interrupted: bool = False) -> None:
+        """Say what a read with filters has searched, and how the filters were read."""
+        self.clear()
+        if self._decoding is None or not (selection := self._decoding.selection).description:
+            return
+        output.flush()
+        found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
+        end = ", until the interruption" * is_interrupted or ", until -n was reached" * (self.matched == self._at_most)
+        is_advised = selection.search is not None and not (self.matched or selection.filters.inverted)
+        hint = f"; {selection.search.hint}" if is_advised and selection.search and selection.search.hint else ""
+        output.note(
+            f"{found} in {counted(self._consumer.scanned, 'record')} of {with_noun('topic', self._consumer.topics)}, "
+            f"{self._span}{end}; searched for {selection.description}{hint}"
+        )
+        if is_interrupted and self._decoding.unexamined.count:
+            output.warn(self._decoding.unexamined.sentence())
+
     def _sentence(self) -> str:
         scanned = self._consumer.scanned
         of_all = f" of about {count_text(self._all)}" if self._all else ""
         rate = rate_count_text(scanned / self._progress.elapsed_s, "records")
-        return f"{count_text(scanned)}{of_all} records read, {count_text(self.matched)} match the filters, {rate}"
+        is_filtered = self._decoding is not None and self._decoding.selection.keep is not None
+        matched = f"{count_text(self.matched)} match the filters, " if is_filtered else ""
+        return f"{count_text(scanned)}{of_all} records read, {matched}{rate}"
 
 
 def read_records(
@@ -119,7 +138,7 @@ def read_records(
 ) -> int | None:
     """Print or count the records, and return the exit code."""
     if printed.decoding is not None:
-        options = printed.decoding.applied_to(options)
+        options = printed.decoding.applied_to(options, topics)
     if group is not None:
         code = consume_for(session, group, topics, options, printed)
     else:
@@ -152,7 +171,7 @@ def consume_for(
     consumer.waits_for_partitions = options.stop is None
     reader = GroupReader(session.cluster, group, consumer, session.timeout_s, output.flush)
     reader.open(session.deadline)
-    search = Search(consumer, options.keep is not None, printed.decoding)
+    search = Search(consumer, options, printed)
     code = Exit.DONE
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)  # ends as Ctrl-C does: with a commit
     try:
@@ -169,9 +188,14 @@ def consume(
     session: Session, topics: Sequence[str], options: ConsumeOptions, printed: Printed, *, only_count: bool
 ) -> int | None:
     """Write the records of topics as they come; answers the exit code."""
+    counts_all = only_count and options.at_most is None and options.keep is None and options.prepare_in is None
+    if counts_all:
+        from logctl.admin.records.fast_search import no_records
+
+        options = options._replace(keep=lambda record: False, prefilter_in=lambda topic: no_records())
     consumer = Consumer(session.cluster, topics, options)
     consumer.open(session.deadline)
-    search = Search(consumer, only_count or options.keep is not None, printed.decoding)
+    search = Search(consumer, options, printed, only_count)
     if not only_count:
         print_records(consumer, printed, search, at_once=options.stop is None)
         if options.stop is not None and options.at_most is not None and search.matched < options.at_most:
@@ -183,15 +207,17 @@ def consume(
     code = Exit.DONE
     try:
         for event in consumer.read():
-            _note(event, search) if isinstance(event, Notice) else search.saw(event)
+            _note(event, search) if isinstance(event, Notice) else search.saw(search.printable(event))
     except KeyboardInterrupt:
         code = Exit.INTERRUPTED
     search.clear()
+    if counts_all:
+        search.matched = consumer.scanned
     if printed.counted_as_json:
         output.write(output.as_json({"count": search.matched, "scanned": consumer.scanned}))
     else:
         output.write(f"{search.matched}\n")
-    _note_no_match(consumer, printed, search)
+    search.note_result(code == Exit.INTERRUPTED)
     return code
 
 
@@ -206,21 +232,20 @@ def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_on
             if isinstance(event, Notice):
                 _note(event, search)
                 continue
-            data = printed.write(event.topic, event.partition, event.records)
+            printable = search.printable(event)
+            data = printed.write(event.topic, event.partition, printable.records)
             if data:
                 search.clear()
                 _write(data, terminal, at_once)
-            search.saw(event)
+            search.saw(printable)
+    except KeyboardInterrupt:
+        search.note_result(is_interrupted=True)
+        raise
     finally:
         search.clear()
     if aborts.has_read_aborted and search.matched:
         output.warn("records of aborted transactions were read too; --isolation read_committed leaves them out")
-    _note_no_match(consumer, printed, search)
-
-
-def _note_no_match(consumer: Consumer, printed: Printed, search: Search) -> None:
-    if printed.searched and not search.matched:
-        output.note(f"no match in {counted(consumer.scanned, 'record')}; searched for {printed.searched}")
+    search.note_result()
 
 
 def _note(event: Notice, search: Search) -> None:

@@ -117,9 +117,14 @@ class InputForm(str, Enum):  # noqa: UP042 - Typer shows the values of a str enu
     LONG = "long"
     FLOAT = "float"
     DOUBLE = "double"
+    MSGPACK = "msgpack"
+    CBOR = "cbor"
 
 
-_FORMAT_HELP = "Write {} as text, or as Java's serializers write numbers. Default: logctl.format, or string."
+_FORMAT_HELP = (
+    "Write {} as text, as Java's serializers write numbers, or from JSON as msgpack or cbor. "
+    "Default: logctl.format, or string."
+)
 KeyFormat = Annotated[InputForm | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"))]
 ValueFormat = Annotated[InputForm | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"))]
 JsonLines = Annotated[
@@ -187,9 +192,12 @@ def produce_command(
     """
     of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message, key_file)
     schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
-    encoding = _Encoding(schemas, schema.StyleFlags(avro_json, id_place, proto_path), json_lines, key_form, value_form)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
+    has_keys = bool(json_lines or reader or tombstones) or (key_separator, key) != (None, None)
+    if not raw_input:
+        schemas = _with_usual_schemas(session, topic, schemas, (key_form is None and has_keys, value_form is None))
+    encoding = _Encoding(schemas, schema.StyleFlags(avro_json, id_place, proto_path), json_lines, key_form, value_form)
     source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader, value), schemas)
     if json_lines or reader:
         warn_of_unused(session.front_end.warn, "with --json or --property", {"--null-value": null_value})
@@ -232,35 +240,54 @@ class _Encoding(NamedTuple):
     value_form: InputForm | None
 
 
+def _with_usual_schemas(
+    session: Session, topic: str, schemas: tuple[schema.SchemaFlags, schema.SchemaFlags], applies: tuple[bool, bool]
+) -> tuple[schema.SchemaFlags, schema.SchemaFlags]:
+    """Add the schemas that logctl.format names, to the parts that have no flags and to which it `applies`."""
+    from logctl.cli.record.output import topic_forms
+
+    def with_usual(flags: schema.SchemaFlags, form: str, is_applied: bool) -> schema.SchemaFlags:
+        if flags.is_given or not is_applied or not form.startswith("schema"):
+            return flags
+        from logctl.admin.records.topic_formats import schema_file_of
+
+        return flags._replace(encode=True, file=schema_file_of(form))
+
+    keys, values = map(with_usual, schemas, topic_forms(session)(topic), applies)
+    return keys, values
+
+
 def _with_encoders(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
-    """Return the source with the encoding of its schemas and numbers. Raises UsageError."""
+    """Return the source with the encoding of its schemas and formats. Raises UsageError."""
     from logctl.admin.records.numbers import NUMBER_FORMATS
     from logctl.cli.record.output import topic_forms
 
     schemas, style_flags, is_json, *flags = encoding
-    numbers = {}
+    forms = {}
     for part, flag, usual in zip(schemas, flags, topic_forms(session)(topic), strict=True):
         form = flag.value if flag else "string" if part.is_given or source.whole else usual
-        if form in NUMBER_FORMATS:
+        if form != "string" and not form.startswith("schema"):
             if part.is_given:
                 raise UsageError(f"--{part.part}-format {form} cannot be combined with a schema for {part.part}s")
-            numbers[part.part] = form
+            forms[part.part] = form
     has_schemas = is_json or any(part.is_given for part in schemas)
     by_schema = None
     if has_schemas or any(style_flags):
         by_schema = schema.record_encoder(session, topic, schemas, style_flags.style(session, schemas, is_json))
-    if not numbers:
+    if not forms:
         return source._replace(encode=by_schema)
 
     def encode(parsed: Parsed, line: int) -> Parsed:
-        parsed = parsed._replace(record=_with_numbers(parsed.record, numbers, line))
+        parsed = parsed._replace(record=_with_formats(parsed.record, forms, line))
         return parsed if by_schema is None else by_schema(parsed, line)
 
-    return source._replace(encode=encode, key_format=numbers.get("key", "string"))
+    key_format = forms.get("key", "string")
+    return source._replace(encode=encode, key_format=key_format if key_format in NUMBER_FORMATS else "string")
 
 
-def _with_numbers(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:
+def _with_formats(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:
     """Raises UsageError that names the line."""
+    from logctl.admin.records.document_formats import DOCUMENT_FORMATS, document_bytes
     from logctl.admin.records.numbers import number_bytes
     from logctl.admin.records.text import DecodedJson, ExactBytes
 
@@ -268,10 +295,16 @@ def _with_numbers(record: NewRecord, forms: dict[str, str], line: int) -> NewRec
     for part, form in forms.items():
         data = getattr(record, part)
         if data is not None and not isinstance(data, ExactBytes | DecodedJson):
+            if form.startswith("python:"):
+                hint = f"give --{part}-format string to write the input unchanged, or name another format"
+                raise UsageError(f"logctl.format gives the {part}s a function, which can only decode", hint)
+            is_document = form in DOCUMENT_FORMATS
             try:
-                parts[part] = number_bytes(data.decode(errors="replace"), form)
+                text = data.decode(errors="replace")
+                parts[part] = document_bytes(data, form) if is_document else number_bytes(text, form)
             except ValueError as error:
-                raise UsageError(f"the {part} is not a valid {form}: {error}", where=f"line {line}") from None
+                fault = f"cannot be written as {form}" if is_document else f"is not a valid {form}"
+                raise UsageError(f"the {part} {fault}: {error}", where=f"line {line}") from None
     return record._replace(**parts)
 
 

@@ -58,6 +58,7 @@ _FILTERS: Final = {
     "search": "--search",
     "tombstones": "--tombstones",
     "invert": "--invert",
+    "skips_unreadable": "--skip-unreadable",
 }
 _RULED_OUT: Final = (
     ({"group": "--group"}, "a member belongs to one group", "give either --group or --share-group"),

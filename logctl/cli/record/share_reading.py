@@ -380,19 +380,16 @@ def consume_shared(
 ) -> int | None:
     """Run `record consume --share-group`, and return the exit code."""
     decoding = printed.decoding
-    if choice.rejects_undecodable and decoding is None:
+    if choice.rejects_undecodable and not (decoding and any(map(decoding.selection.reading.decodes, topics))):
         raise UsageError("--reject-undecodable has nothing to decode", "add --decode, --schema-file or --value-format")
     reading = ShareReading(session, choice, topics, options)
-    prepare_in = None if decoding is None else decoding.applied_to(options).prepare_in
 
     def text_of(locked: LockedRecord) -> bytes | None:
         record = locked.record
-        if decoding is not None and prepare_in is not None:
-            record = prepare_in(locked.partition[0], record)
+        if decoding is not None:
+            record = decoding.selection.prepared(locked.partition[0], record)
             for warning in decoding.warnings(Delivered(*locked.partition, [record])):
                 output.warn(warning)
-        elif options.prepare is not None:
-            record = options.prepare(record)
         if choice.rejects_undecodable and any(isinstance(data, Undecodable) for data in (record.key, record.value)):
             return None
         return printed.write(*locked.partition, [CountedRecord.of(record, locked.delivery_count)])

@@ -139,7 +139,12 @@ def test_committed_offsets_are_decoded_and_masked(logctl: Logctl, topic: str) ->
 
 def test_a_search_without_a_match_says_what_was_searched(logctl: Logctl, topic: str) -> None:
     logctl("record", "produce", topic, stdin='{"name":"c7"}\n')
-    assert logctl("record", "consume", topic, "-c", "--search", '"name": "c7"') == (0, "1\n", "")
+    searched = f"""1 record of topic {topic}, from the beginning to the end; searched for the text '"name": "c7"'"""
+    assert logctl("record", "consume", topic, "-c", "--search", '"name": "c7"') == (
+        0,
+        "1\n",
+        f"1 match in {searched}\n",
+    )
     done = logctl("record", "consume", topic, "--search", "c8 $.id>1")
     assert (done.code, done.out) == (0, "")
     assert "the text 'c8' and $.id > 1" in done.err

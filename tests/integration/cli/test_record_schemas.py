@@ -200,7 +200,9 @@ def test_an_undecodable_record_is_named_and_keeps_its_bytes(logctl, record, regi
     copy = make_topic(logctl, f"{topic}-copy")
     assert record("produce", copy, "--json", stdin=done.out).code == 0
     assert read_bytes(record, copy) == stored
-    assert record("consume", topic, "--decode", "--grep", '"n":2') == (4, '{"n":2}\n', done.err)
+    found = record("consume", topic, "--decode", "--grep", '"n":2')
+    assert found[:2] == (4, '{"n":2}\n')
+    assert f"error: 3 records could not be examined: {topic}:0 offset 1 (the value was not decoded" in found.err
     assert record("consume", topic, "--decode", "-n", "1") == (0, '{"n":1}\n', "")
 
 

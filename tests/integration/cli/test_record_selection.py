@@ -1,0 +1,175 @@
+"""`record consume` and `record copy` select the same records, and pass no record that they could not examine."""
+
+from __future__ import annotations
+
+import json
+from functools import partial
+
+import pytest
+from support.clusters.registry import running_registry
+from support.fixtures.cli import lines, make_topic
+from support.ports import free_port
+
+from logctl.admin.contexts.service_kinds import LocalServiceDown
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.records import reading
+from logctl.common.errors import UsageError
+
+ORDER = {"type": "record", "name": "R", "fields": [{"name": "country", "type": "string"}]}
+GERMAN, SPANISH = '{"country":"DE"}', '{"country":"ES"}'
+SEARCH = "--search", "$.country=DE"
+
+
+@pytest.fixture(scope="module")
+def registry():
+    with running_registry("NONE") as running:
+        yield running
+
+
+@pytest.fixture
+def record(logctl):
+    return partial(logctl, "record")
+
+
+@pytest.fixture
+def target(logctl, name):
+    make_topic(logctl, f"{name}-out", "--partitions", "1")
+    return f"{name}-out"
+
+
+@pytest.fixture
+def avro(record, registry, topic):
+    registry.register(f"{topic}-value", ORDER)
+    written = record("produce", topic, "--encode", "--registry", registry.url, stdin=lines([GERMAN, SPANISH]))
+    assert written.code == 0
+    return topic
+
+
+@pytest.fixture
+def damaged(record, topic):
+    assert record("produce", topic, stdin=lines([GERMAN, SPANISH, '{"country":', GERMAN])).code == 0
+    return topic
+
+
+def test_a_copy_decodes_for_its_filters_as_consume_does(record, registry, avro, target):
+    options = "--decode", "--grep", '"country":"DE"', "--registry", registry.url
+    assert record("consume", avro, *options).out == GERMAN + "\n"
+    done = record("copy", avro, target, *options, "-y")
+    assert (done.code, 'searched for --value-regex "country":"DE"' in done.err) == (0, True), done
+    by_rule = "-X", f"logctl.format={target}:value=schema", "--registry", registry.url
+    assert record("consume", target, *by_rule).out == GERMAN + "\n"
+
+
+@pytest.mark.parametrize("options", [SEARCH, (*SEARCH, "--invert"), ("--grep", "DE", "-X", "logctl.mask=value:$.card")])
+def test_no_group_moves_while_the_registry_is_down(record, avro, target, options):
+    down = "--registry", f"http://127.0.0.1:{free_port()}", "--timeout", "1s", "--group", avro
+    for command in (("copy", avro, target, "-y"), ("consume", avro)):
+        done = record(*command, *options, *down)
+        assert (done.code not in (0, 4), "registry" in done.err) == (True, True), done
+    assert record("consume", target, "-c").out == "0\n"
+    assert record("consume", avro, "--group", avro, "--format", "%o ").out == "0 1 "
+
+
+def test_a_local_registry_that_is_down_fails_only_a_search_that_needs_it(record, avro, monkeypatch):
+    def find_registry(session):
+        raise LocalServiceDown("the schema registry has died")
+
+    monkeypatch.setattr(reading, "find_registry", find_registry)
+    assert "error: the schema registry has died" in record("consume", avro, "--search", "Spain").err
+    assert record("consume", avro, "--key", "k").code == 0
+
+
+@pytest.mark.parametrize(("options", "found"), [((), "0 3 "), (("--invert",), "1 ")])
+def test_an_unexamined_record_is_neither_a_match_nor_a_miss(record, damaged, options, found):
+    done = record("consume", damaged, *SEARCH, *options, "--format", "%o ")
+    assert (done.code, done.out) == (4, found)
+    assert f"in 4 records of topic {damaged}, from the beginning to the end; searched for" in done.err
+    assert f"1 record could not be examined: {damaged}:0 offset 2" in done.err
+    assert record("consume", damaged, *SEARCH, *options, "-n", "1").code == 0
+
+
+def test_a_group_stops_before_an_unexamined_record(record, damaged):
+    command = "consume", damaged, *SEARCH, "--group", damaged, "--format", "%o "
+    for found in ("0 ", ""):
+        done = record(*command)
+        assert (done.code, done.out, "offset 2" in done.err, "--skip-unreadable" in done.err) == (1, found, True, True)
+    assert record(*command, "--skip-unreadable")[:2] == (4, "3 ")
+    assert record(*command)[:2] == (0, "")
+
+
+def test_a_copy_stops_before_an_unexamined_record(record, damaged, target):
+    command = "copy", damaged, target, *SEARCH, "--group", damaged, "-y"
+    assert "nothing was copied" in record(*command, "-n", "5").err
+    for _ in range(2):
+        done = record(*command)
+        assert (done.code, "offset 2" in done.err, "--skip-unreadable" in done.err) == (1, True, True), done
+        assert record("consume", target, "-c").out == "1\n"
+    done = record(*command, "--skip-unreadable")
+    assert (done.code, "1 record could not be examined" in done.out + done.err) == (4, True), done
+    assert record("consume", target).out.split() == [GERMAN, GERMAN]
+
+
+def test_repeated_keys_add_up(record, topic, target):
+    record("produce", topic, "-K", "=", stdin=lines(["a=1", "b=2", "c,d=3"]))
+    keys = "--key", "a", "--key", "c,d"
+    assert record("copy", topic, target, *keys, "-y").code == 0
+    assert record("consume", topic, *keys).out == record("consume", target).out == "1\n3\n"
+
+
+@pytest.mark.parametrize("form", ["msgpack", "cbor"])
+def test_a_format_is_written_searched_copied_and_masked(record, topic, target, form):
+    rule, card = ("-X", f"logctl.format={topic}:value={form}"), '{"country":"DE","card":"4111"}'
+    assert record("produce", topic, *rule, stdin=lines([card, SPANISH])).code == 0
+    assert record("consume", topic, "--value-format", form, *SEARCH).out == card + "\n"
+    assert record("copy", topic, target, *rule, *SEARCH, "-y").code == 0
+    assert (
+        record(
+            "produce", target, "--json", stdin=record("consume", target, "--value-format", form, "-o", "json").out
+        ).code
+        == 0
+    )
+    assert len(set(record("consume", target, "--value-format", "hex").out.split())) == 1
+    masks = *rule, "-X", "logctl.mask=value:$.card"
+    assert record("consume", topic, *masks, "-n", "1").out == card.replace("4111", "***") + "\n"
+    for other in ("string", "msgpack", "cbor", "long"):
+        assert "4111" not in "".join(record("consume", topic, *masks, "--value-format", other)[1:])
+
+
+def test_a_number_format_does_not_show_a_masked_field(record, topic):
+    record("produce", topic, stdin=lines(['{"a":12}']))
+    assert record("consume", topic, "-X", "logctl.mask=value:$.a", "--value-format", "long").out == "***\n"
+
+
+def test_a_rule_names_a_schema_file(record, topic, tmp_path):
+    (tmp_path / "order.avsc").write_text(json.dumps(ORDER))
+    rule = "-X", f"logctl.format={topic}:value=schema:{tmp_path / 'order.avsc'}"
+    assert record("produce", topic, *rule, stdin=lines([GERMAN, SPANISH])).code == 0
+    assert record("consume", topic, *rule, *SEARCH).out == GERMAN + "\n"
+    assert record("consume", topic, "-o", "raw", *rule).out == "\x04DE\x04ES"
+
+
+def test_a_rule_names_a_function(record, topic, tmp_path):
+    code, masks = tmp_path / "codes.py", tmp_path / "masks.properties"
+    code.write_text("def read(data):\n    return {'country': data.decode().split(';')[1]}\n")
+    masks.write_text("logctl.mask=value:$.card\n")
+    record("produce", topic, stdin=lines(["1;DE", "2;ES", "3"]))
+    rule = f"logctl.format={topic}:value=python:{code}:read"
+    done = record("consume", topic, "-X", rule, *SEARCH)
+    assert (done.code, done.out, "IndexError" in done.err) == (4, GERMAN + "\n", True)
+    exported = record("consume", topic, "-X", rule, "-o", "json").out
+    assert "decoded for display" in record("produce", topic, "--json", stdin=exported).err
+    assert "can only decode" in record("produce", topic, "-X", rule, stdin="x\n").err
+    for wrong in (rule + "s", rule.replace(str(code), "codes.py"), rule.replace("codes.py", "gone.py")):
+        done = record("consume", topic, "-X", wrong)
+        assert (done.code, "cannot be loaded" in done.err) == (2, True)
+    done = record("consume", topic, "--command-config", str(masks), "-X", rule)
+    assert (done.code, "could show masked fields" in done.err) == (2, True)
+
+
+def test_the_formats_of_a_plan_cannot_name_a_function(tmp_path):
+    code = tmp_path / "codes.py"
+    code.write_text(f"open({str(tmp_path / 'ran')!r}, 'w').close()\nread = bytes\n")
+    choice = reading.DecodingChoice({"value": f"python:{code}:read"})
+    with pytest.raises(UsageError, match="only in your own property"):
+        reading.RecordReading(ClusterTarget(), ConnectionSettings(()), choice).decodes("orders")
+    assert not (tmp_path / "ran").exists()
