@@ -117,7 +117,7 @@ def test_a_stored_regular_expression_still_opens_and_is_named(pair):
         ("record consume orders --key user.*", 0, "--key-regex"),
         ("record consume orders --key ^user --invert", 0, "--key-regex"),
         ("record consume .*cards", 2, "'*cards'"),
-        ("record consume orders --key absent*", 0, "no match in 3 records; searched for --key absent*"),
+        ("record consume orders --key absent*", 0, "to the end; searched for --key absent*"),
         ("record consume orders --key .*1", 0, "'*1'"),
         ("record consume orders -X logctl.mask=header:.*token", 2, "'*token'"),
         ("group list a|b audit* absent", 0, "no group matches absent"),
