@@ -389,6 +389,7 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     async def on_event(self, event: events.Event) -> None:
         if isinstance(event, TypedEvent) and not event.is_forwarded and getattr(event, "key", "") != "ctrl+c":
+            self.view.key_pressed()
             self._typed.put(event)
         else:
             await super().on_event(event)

@@ -150,6 +150,9 @@ class ResourceView:
         """A sentence in place of rows, where there are none."""
         return f"there are no {self.title.lower()}"
 
+    def key_pressed(self) -> None:
+        """Called when a key arrives, before its action."""
+
     def command(self) -> str:
         """The shell's command that shows the same."""
         return ""

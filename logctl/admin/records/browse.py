@@ -24,7 +24,7 @@ ends with TopicRecreated when the id changes, and `read_again` compares the reco
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -152,6 +152,8 @@ class TopicScan(NamedTuple):
     partition: int | None = None
     selection: RecordSelection | None = None
     topic_id: bytes | None = None
+    give_way: Callable[[], None] = lambda: None
+    """Called between records; it may wait."""
 
     @property
     def is_search(self) -> bool:
@@ -183,6 +185,7 @@ class TopicScan(NamedTuple):
 
     def check(self) -> None:
         """Raises Cancelled, and TopicRecreated by the metadata that was read last."""
+        self.give_way()
         if self.deadline.cancelled:
             raise Cancelled(f"reading topic {self.topic} was cancelled")
         if self.topic_id is not None and self.cluster.topic_ids.get(self.topic) != self.topic_id:
@@ -451,6 +454,7 @@ class _Portion:
         scan, selection = self._scan, self._scan.selection
         found, matched, unexamined, reason = [], 0, 0, self.progress.reason
         for stored in event.records:
+            scan.give_way()
             self._read_bytes += _size_bytes(stored)
             try:
                 prepared = stored if selection is None else selection.selected(scan.topic, stored)

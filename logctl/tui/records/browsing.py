@@ -3,8 +3,8 @@
 Theory of operation
 -------------------
 An operation is a function of `admin/records/browse` that yields pages. Its thread keeps the newest page with the rows
-of the table, which are made there too, and calls `changed` at most ten times a second. A new operation stops the one
-before, whose pages are dropped. Only the thread of the screen begins operations.
+of the table, which are made there too, and calls `changed` at most ten times a second. The thread pauses after each
+key. A new operation stops the one before, whose pages are dropped. Only the thread of the screen begins operations.
 
 Records are decoded, masked and searched by `RecordSelection`, as in the shell. A search begins where the operator
 went last: from the end it looks at older and older records, from any other position at newer ones.
@@ -55,6 +55,11 @@ if TYPE_CHECKING:
 Pages = Callable[[TopicScan], Iterator[RecordPage]]
 
 _REPORT_EVERY_S: Final = 0.1
+_SEARCH_REPORT_EVERY_S: Final = 0.3
+_KEY_PAUSE_S: Final = 0.05
+"""After a key, an operation leaves the interpreter to the screen for so long."""
+_WORK_S: Final = 0.02
+"""An operation works so long between two pauses, so that it ends also while a key is held."""
 _RECREATED: Final = "topic {topic} was deleted and created again: view reloaded"
 _REPLACED: Final = "some offsets of topic {topic} hold different records than at the previous read"
 
@@ -67,6 +72,7 @@ class _Operation:
         self.selection = selection
         self.is_stopped = False
         self._session: Session | None = None
+        self.pause_until_s = self._resumed_s = 0.0
 
     def begin(self, session: Session) -> None:
         self._session = session
@@ -75,6 +81,13 @@ class _Operation:
     def check(self) -> None:
         if self.is_stopped:
             raise Cancelled("the dashboard cancelled its read of the topic's records")
+
+    def give_way(self) -> None:
+        """Wait while the screen handles a key. Called in the operation's thread."""
+        now_s = time.monotonic()
+        if now_s < self.pause_until_s and now_s - self._resumed_s >= _WORK_S:
+            time.sleep(self.pause_until_s - now_s)
+            self._resumed_s = time.monotonic()
 
     def stop(self) -> None:
         self.is_stopped = True
@@ -91,6 +104,10 @@ def _rest_then_follow(page: RecordPage, scan: TopicScan) -> Iterator[RecordPage]
     for searched in rest(scan, page):
         yield searched
     yield from follow(scan, searched if searched.is_last else newest(scan))
+
+
+def _nothing() -> None:
+    pass
 
 
 def _is_replaced(before: BrowsedRecord, now: BrowsedRecord) -> bool:
@@ -224,6 +241,11 @@ class TopicBrowsing:
             self._go(END)
         self.notice = _RECREATED.format(topic=self.topic)
 
+    def key_pressed(self) -> None:
+        """Pause the operation for a moment: beside a busy thread, the screen needs several times as long."""
+        if self._operation is not None:
+            self._operation.pause_until_s = time.monotonic() + _KEY_PAUSE_S
+
     def again(self) -> None:
         """Repeat the last operation."""
         self._again()
@@ -301,6 +323,8 @@ class TopicBrowsing:
     def _add_fields(self) -> None:
         for item in reversed(self.items):
             add_fields(item, self._fields, self.decoder)
+        with self._taking:
+            self.items = list(self.items)  # the table paints only another list again
         self.changed()
 
     def whole(self, session: Session, one: BrowsedRecord) -> BrowsedRecord:
@@ -352,7 +376,8 @@ class TopicBrowsing:
             with self._taking:
                 operation.check()
                 topic_id = self.topic_id = cluster.topic_ids.get(self.topic)
-        return TopicScan(cluster, self.topic, session.deadline, self.partition, operation.selection, topic_id)
+        selection, give_way = operation.selection, operation.give_way
+        return TopicScan(cluster, self.topic, session.deadline, self.partition, selection, topic_id, give_way)
 
     def _show(self, operation: _Operation, pages: Iterator[RecordPage]) -> None:
         reported_s, last = 0.0, None
@@ -360,20 +385,28 @@ class TopicBrowsing:
             operation.check()
             if last.is_followed:  # the next page may be long in coming, so each one is shown
                 time.sleep(max(0.0, reported_s + _REPORT_EVERY_S - time.monotonic()))
-            if time.monotonic() - reported_s >= _REPORT_EVERY_S:
-                self._take(last, operation.check)
+            is_search = operation.selection.keep is not None and not last.is_followed
+            if time.monotonic() - reported_s >= (_SEARCH_REPORT_EVERY_S if is_search else _REPORT_EVERY_S):
+                self._take(last, operation)
                 reported_s = time.monotonic()
                 self.changed()
         operation.check()
         if last is not None:
-            self._take(last, operation.check)
+            self._take(last, operation)
         self.is_running = False
         self.changed()
 
-    def _take(self, page: RecordPage, check: Callable[[], None] = lambda: None) -> None:
-        """Keep a page with its rows; those of equal records on the page before are used again. `check` may raise."""
+    def _take(self, page: RecordPage, operation: _Operation | None = None) -> None:
+        """Keep a page with its rows; those of equal records on the page before are used again. Raises Cancelled."""
+        check, give_way = (operation.check, operation.give_way) if operation else (_nothing, _nothing)
+        if page.records and page.records is self.page.records:  # only the counts have changed
+            with self._taking:
+                check()
+                self.page = page
+            return
         rows, is_replaced = {}, False
         for name, one in {f"{one.partition}:{one.record.offset}": one for one in page.records}.items():
+            give_way()
             known = self._rows.get(name)
             is_replaced |= known is not None and _is_replaced(known["record"], one)
             rows[name] = known if known is not None and known["record"] == one else row(name, one, self.decoder)

@@ -6,6 +6,7 @@ import time
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import iso_time
 from logctl.admin.listings.wording import counted
 from logctl.client.positions import PositionKind
 from logctl.tui.records.record_rows import short_time
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from logctl.tui.records.browsing import TopicBrowsing
 
 REST_KEY: Final = "A"
+_MINUTES_END: Final = len("2026-01-31T12:00")
 
 
 def range_titles(browsing: TopicBrowsing) -> list[str]:
@@ -31,6 +33,7 @@ def range_titles(browsing: TopicBrowsing) -> list[str]:
         f"{verb}{share}{start}, {partitions}{state}",
         f"{verb}{share}{start}{state}",
         f"{share}{start}{state}",
+        *([f"{share}{state}"] if page.start is None else []),
     ]
 
 
@@ -121,8 +124,14 @@ def _start(page: RecordPage) -> str:
     if page.is_first or not page.unsearched:
         return ""
     if page.start is not None and page.start.kind is PositionKind.TIME:
-        return f" from {short_time(page.start.value, int(time.time() * 1000))}"
+        return f" from {_time_text(page.start.value)}"
     return "" if page.is_last and page.start is None else _first_offsets(page)
+
+
+def _time_text(time_ms: int) -> str:
+    """Return the time in UTC, as the table has it, but with the time of day also in another year."""
+    text = short_time(time_ms, int(time.time() * 1000))
+    return text if ":" in text else f"{iso_time(time_ms)[:_MINUTES_END]}Z"
 
 
 def _first_offsets(page: RecordPage) -> str:

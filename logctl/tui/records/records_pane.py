@@ -57,7 +57,8 @@ class RecordTable(ItemTable):
         is_at_end = self.current is None or self.current is self.shown[-1]
         is_new = browsing.number != self._operation
         before = len(self.shown)
-        super().show(items, columns)
+        if items is not self._items or columns is not None:  # a search often changes only its counts
+            super().show(items, columns)
         if browsing.terms is not self._marked_terms:
             self._marked_terms = browsing.terms
             self.refresh()

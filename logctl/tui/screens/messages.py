@@ -358,6 +358,10 @@ class Messages(TopicPage):
         terms = self.browsing.terms if self.browsing else None
         return record_detail(item, width, terms.marks if terms else ())
 
+    def key_pressed(self) -> None:
+        if self.browsing is not None:
+            self.browsing.key_pressed()
+
     def extents(self) -> Sequence[str]:
         return () if self.browsing is None else range_titles(self.browsing)
 

@@ -161,10 +161,10 @@ def _title(view: ResourceView, table: ItemTable | None, modes: Sequence[str], wi
         shown = f"{len(table.shown):,}"
         title.append((f"  {shown} of {table.total:,}" if len(table.shown) != table.total else f"  {shown}", ""))
         title += [(f"  {table.coverage.remark}", f"{WARNING} {STRONG}")] if table.coverage.remark else []
-        marks = [f"{table.marks:,} marked"] if table.marks else []
+        marks = [(f"  {table.marks:,} marked", WARNING)] if table.marks else []
         if extents := view.extents():
-            return _title_with_extent(neutral(view.heading), title, extents, [*marks, *modes], width)
-        title += [(f"  {mode}", WARNING) for mode in (*modes, *marks)]
+            return _title_with_extent(neutral(view.heading), [*title, *marks], extents, modes, width)
+        title += [*((f"  {mode}", WARNING) for mode in modes), *marks]
     return [
         (shortened(neutral(view.heading), max(width // 3, width - 2 * _BORDER_CELLS - width_of(title))), ""),
         *title,

@@ -39,9 +39,9 @@ def test_a_search_from_a_time_names_its_range_and_one_key_searches_the_rest(node
         dash.wait_for("order-5000")
         dash.burst("/", *"order-0017", "enter")
         screen = dash.wait_for("no record matches")
-        assert "searched 1,000 of 6,000 from 2023-11-14" in title(screen)
+        assert "searched 1,000 of 6,000 from 2023-11-14T23:36Z" in title(screen)
         assert (
-            "among 1,000 of 6,000 records from 2023-11-14 in 2 partitions; press A to search the other 5,000"
+            "among 1,000 of 6,000 records from 2023-11-14T23:36Z in 2 partitions; press A to search the other 5,000"
             in sentences(screen)
         )
         dash.press("A")
@@ -56,6 +56,8 @@ def test_a_search_that_stops_at_a_full_page_says_so(node):
         dash.burst("/", *"re:ston|stin", "enter")
         screen = dash.wait_for("800 matches; press A to search the other 4,000")
         assert "searched newest 2,000 of 6,000, page full" in title(screen)
+        dash.press("O")
+        assert "2,000 of 6,000 from offset 1,000, page full" in title(dash.wait_for("from offset"))
         dash.press("A")
         dash.wait_for("searched all 6,000")
         dash.wait_for("2,400 matches")
