@@ -244,6 +244,7 @@ class Consumer(SpanReader):
                     left = None if left is None else left - len(delivered.records)
                     yield delivered
                 self._idle.renew()
+            del event  # a portion would keep its whole response in memory while the next is received
 
     def _unpack(self, portion: Portion) -> Iterator[Delivered]:
         prepare, keep = self._options.prepare, self._options.keep
