@@ -50,7 +50,7 @@ def _run() -> int:
         gc.enable()
         if code is not None:
             return code
-    if sys.argv[1:2] == ["sql"]:
+    if sys.argv[1:2] in (["sql"], ["record"], ["dash"]):
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # importing numpy would start a spinning thread on each core
     from logctl.cli.main import main as run
 

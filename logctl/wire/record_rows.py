@@ -16,6 +16,9 @@ from logctl.wire.records import BatchHeader, InvalidRecord, Record, check_batch,
 
 _GROUP_BYTES: Final = 4 << 20
 """Of records without compression. Smaller groups need more steps, and larger ones leave the processor's cache."""
+_SMALL_GROUP_BYTES: Final = 1 << 20
+_FEW_RECORDS: Final = 1000
+"""A small group is enough if it has only so many records, which need few steps."""
 _LONGEST_START_BYTES: Final = 11
 """Of length, attributes and timestamp delta. A longer start may have a varint of more than 64 bits."""
 _MALFORMED: Final = "A record is malformed"
@@ -140,7 +143,7 @@ def picked_batches(
     """Yield the picked records of each batch, in order. A batch that is empty or may be damaged is yielded as it is,
     for `read_records`."""
     group: list[tuple[memoryview, BatchHeader, memoryview]] = []
-    size = 0
+    size = count = 0
 
     def picked() -> Iterable[PickedBatch | memoryview]:
         if not group:
@@ -161,10 +164,10 @@ def picked_batches(
             payload = None
         if payload is not None:
             group.append((batch, header, payload))
-            size += len(payload)
-        if payload is None or size >= _GROUP_BYTES:
+            size, count = size + len(payload), count + header.count
+        if payload is None or size >= (_SMALL_GROUP_BYTES if count <= _FEW_RECORDS else _GROUP_BYTES):
             yield from picked()
-            size = 0
+            size = count = 0
         if payload is None:
             yield batch
     yield from picked()

@@ -200,6 +200,7 @@ def _whole_part(term: FieldTerm) -> _Test:
         texts = term.operand.split('"')
     required = [RequiredTexts(texts), RequiredTexts([term.field.header])]
     takes_null, takes_only_empty = holds(None), term.sign == "=" and not term.operand
+    fails_only_null = term.sign == "~" and not term.operand and part != HEADER
 
     def test(scan: _Scan) -> Bounds:
         rows, parts = scan.rows, scan.parts(part)
@@ -207,7 +208,7 @@ def _whole_part(term: FieldTerm) -> _Test:
         found &= required[0].rows(rows)
         if takes_null:
             found |= scan.nulls(part)
-        return Bounds(found & required[1].rows(rows), scan.every_row)
+        return Bounds(found & required[1].rows(rows), scan.nulls(part) if fails_only_null else scan.every_row)
 
     return test
 
@@ -249,7 +250,7 @@ def _outcomes(term: FieldTerm) -> Callable[[list[Any]], Any]:
                 ties = np.flatnonzero(numbers == float(limit)).tolist()  # rounding keeps every other order
                 found[ties] = [outcome(values[at]) for at in ties]
                 return found
-        each = outcome
+        each: Callable[[Any], int] = outcome
         if types <= {str, int, type(None), type(MISSING)}:  # of these, only identical values are equal
             each = {value: outcome(value) for value in set(values)}.__getitem__
         return np.frombuffer(bytes(map(each, values)), np.int8)

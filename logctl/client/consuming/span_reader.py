@@ -56,6 +56,8 @@ _FEWEST_PREFILTERED: Final = 100
 """Fewer records in a portion are quicker to test one by one."""
 _PLAIN_RECORDS: Final = 5000
 """A reader tests so many records one by one before a prefilter is worth the time of its imports."""
+_RECORD_BYTES: Final = 200
+"""For both limits, so many stored bytes count as one more record."""
 
 Prefilter = Callable[["RecordRows"], "Flags"]
 """Flags the rows that may be wanted."""
@@ -170,7 +172,8 @@ class SpanReader(PartitionFetcher[FetchCursor]):
         """As `records`, but may leave out records that the prefilter does not flag. Between the records and the header
         comes the number of all the batch's records within the portion."""
         batches: Iterable[PickedBatch | memoryview] = portion.batches
-        self._offered += (offered := portion.until - portion.since)
+        offered = portion.until - portion.since + sum(map(len, portion.batches)) // _RECORD_BYTES
+        self._offered += offered
         if prefilter is not None and offered >= _FEWEST_PREFILTERED and self._offered > _PLAIN_RECORDS:
             from logctl.wire.record_rows import picked_batches
 

@@ -55,7 +55,7 @@ TEXTS = [
 ]
 FIELDS = ["$.a", "$.a", "$.b", "$.a.b", "$.b.a", "$.a[0]", "$.a[*].b", "$..b", "$.*", "$", "$['é']", "key:$.a"]
 FIELDS += ["key", "value", "header:h"]
-PATTERNS = ["kiss", "^k.ss$", "(?i)müller", "ki(ss|t)", "(ki)?100", "[k]iss", "decoded", "a/b|7", "(?:οδος)"]
+PATTERNS = ["kiss", "^k.ss$", "(?i)müller", "ki(ss|t)", "(ki)?100", "[k]iss", "decoded", "a/b|7", "(?:οδος)", ""]
 
 
 class OneSchema(RecordSchemas):
@@ -184,10 +184,9 @@ def test_filters_lose_no_record() -> None:
     every = [Filters(key=word) for word in (*WORDS, "k*", "[kK]iss")] + [Filters(tombstones=True)]
     every += [Filters(headers=(header,)) for header in ("h", "h=", "h=null", "h=*100*")]
     every += [filters for text in PATTERNS for filters in (Filters(key_regex=text), Filters(value_regex=text))]
-    for filters in every:
-        kept = picked(batches, prefilter(None, PayloadDecoder(), filters))
+    for filters in (*every, *(filters._replace(inverted=True) for filters in every)):
+        kept = picked(batches, prefilter(filters.tree(), PayloadDecoder()))
         assert list(filter(filters.keep(), kept)) == list(filter(filters.keep(), records)), filters
-    assert prefilter(None, PayloadDecoder(), Filters(key="a", inverted=True)) is None
 
 
 @pytest.mark.parametrize(

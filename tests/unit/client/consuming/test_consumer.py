@@ -148,6 +148,25 @@ def test_filters_pick_what_is_delivered_and_counted(logs: ScriptedLogs) -> None:
     assert values(logs, keep=lambda record: False) == []
 
 
+def test_a_prefilter_changes_neither_the_count_nor_the_position_nor_errors(logs: ScriptedLogs) -> None:
+    held = logs.partitions[0]
+    held.add(*[b"miss"] * 6000, b"wanted")
+    held.add(b"cancel", producer_id=7, transactional=True)
+    held.end_transaction(7, commit=False)
+    held.add(b"wanted", b"miss")
+    held.add(b"broken")
+    held.batches[-1][-1] ^= 1
+    held.aborted = [AbortedTransaction(producer_id=7, first_offset=6001)]
+    options = ConsumeOptions(Position(PositionKind.OFFSET, 10), partitions=(0,), committed=True)
+    options = options._replace(prefilter_in=lambda topic: lambda rows: rows.values.length == 6)
+    with Client(parse_addresses(logs.cluster.bootstrap)) as client:
+        consumer, offsets = Consumer(Cluster(client), ["t"], options), []
+        consumer.open(Deadline(10))
+        with pytest.raises(OperationFailed, match="partition 0 of t, offset 6005: the batch cannot be read"):
+            offsets.extend(record.offset for event in consumer.read() for record in event.records)
+    assert (offsets, consumer.scanned, consumer.done) == ([6000, 6003], 5993, {("t", 0): 6005})
+
+
 def test_following_may_end_after_an_idle_time(logs: ScriptedLogs) -> None:
     logs.partitions[0].add(b"a")
     assert values(logs, stop=None, idle_s=0.05) == [b"a"]
