@@ -75,7 +75,13 @@ class AvroReader(_Walk):
         return self.data[self.position - size : self.position]
 
     def string(self) -> str:
+        data, start = self.data, self.position + 1
         try:
+            if start <= len(data) and not (stored := data[start - 1]) & 0x81:  # a length of 0 to 63
+                self.position = start + (stored >> 1)
+                if self.position <= len(data):
+                    return data[start : self.position].decode()
+                self.position = start - 1
             return self.take(self.long()).decode()
         except UnicodeDecodeError:
             raise DataMisfit("an Avro string is not valid UTF-8") from None
@@ -392,7 +398,13 @@ class RecordType(TypeCodec):
     def read(self, reader: AvroReader) -> dict[str, Any]:
         reader.enter()
         reader.spend(len(self._fields), self._characters)
-        found = {name: _read(field, reader, name) for name, field in self._fields.items()}
+        found = {}
+        try:
+            for name, field in self._fields.items():
+                found[name] = field.read(reader)
+        except DataMisfit as error:
+            error.within(name)
+            raise
         reader.leave()
         return found
 

@@ -218,11 +218,12 @@ def zigzag(number: int) -> bytes:
 
 def read_zigzag(data: bytes, position: int) -> tuple[int, int]:
     """The number and the position behind it."""
-    value = 0
-    for count, byte in enumerate(data[position : position + 10]):
-        value |= (byte & 0x7F) << 7 * count
+    value = shift = 0
+    for byte in data[position : position + 10]:
+        value |= (byte & 0x7F) << shift
+        shift += 7
         if byte < 0x80 and value < 1 << 64:
-            return (value >> 1) ^ -(value & 1), position + count + 1
+            return (value >> 1) ^ -(value & 1), position + shift // 7
     is_short = len(data) < position + 10
     raise DataMisfit(
         "the record data ends too early" if is_short else "in the record data, a varint has more than 64 bits"
