@@ -173,3 +173,14 @@ def test_the_formats_of_a_plan_cannot_name_a_function(tmp_path):
     with pytest.raises(UsageError, match="only in your own property"):
         reading.RecordReading(ClusterTarget(), ConnectionSettings(()), choice).decodes("orders")
     assert not (tmp_path / "ran").exists()
+
+
+def test_key_filters_see_the_decoded_key(record, topic):
+    record("produce", topic, "-K", "=", "--key-format", "cbor", stdin=lines(["7=a", "8=b"]))
+    assert record("consume", topic, "--key", "8", "--key-format", "cbor").out == "b\n"
+    assert record("consume", topic, "--key", "8").out == ""
+
+
+def test_a_terminal_shows_progress_while_nothing_matches(record, damaged, monkeypatch):
+    monkeypatch.setattr("logctl.cli.shell.output.Progress.due", lambda progress: True)
+    assert "4 of about 4 records read, 0 match the filters" in record("consume", damaged, "--grep", "absent").err

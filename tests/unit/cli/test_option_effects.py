@@ -94,7 +94,7 @@ def run(monkeypatch, tmp_path, capsys):
     return outcome_of
 
 
-def _value(thing, depth=8):
+def _value(thing, depth=12):
     """Return plain data that is equal for equal operations, also where they hold functions."""
     if isinstance(thing, partial):
         thing = thing.func, thing.args, thing.keywords
