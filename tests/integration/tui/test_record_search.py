@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import socket
 
+import cbor2
 import msgspec
 import pytest
 from support.clients.filled_topics import fill
@@ -96,11 +97,22 @@ def test_records_that_cannot_be_examined_are_counted(node):
         dash.wait_for("2 records not examined: the value is binary")
 
 
-@pytest.mark.parametrize("form", ["msgpack", "python:{folder}/formats.py:read"])
-def test_a_format_is_shown_searched_and_exported_with_masks(node, tmp_path, form):
+@pytest.mark.parametrize(
+    ("form", "encode"),
+    [
+        ("msgpack", msgspec.msgpack.encode),
+        ("cbor", cbor2.dumps),
+        ("python:{folder}/formats.py:read", msgspec.msgpack.encode),
+        ("schema:{folder}/order.avsc", lambda order: bytes([2 * order["id"], 12]) + order["card"].encode()),
+    ],
+    ids=["msgpack", "cbor", "function", "schema"],
+)
+def test_a_format_is_shown_searched_and_exported_with_masks(node, tmp_path, form, encode):
     topic, exported = form.partition(":")[0], tmp_path / "out.jsonl"
     (tmp_path / "formats.py").write_text("from msgspec.msgpack import decode as read\n")
-    fill(node.address, topic, [(None, msgspec.msgpack.encode({"id": n, "card": "4111-1"})) for n in range(3)])
+    fields = [{"name": "id", "type": "int"}, {"name": "card", "type": "string"}]
+    (tmp_path / "order.avsc").write_text(json.dumps({"type": "record", "name": "Order", "fields": fields}))
+    fill(node.address, topic, [(None, encode({"id": n, "card": "4111-1"})) for n in range(3)])
     properties = [f"logctl.format={topic}:value={form.format(folder=tmp_path)}", "logctl.mask=value:$.card"]
     with dashboard(node.address, "messages", topic, properties=properties) as dash:
         dash.wait_for('{"id":2,"card":"***"}')
