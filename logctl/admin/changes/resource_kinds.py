@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.preview import PreviewLine
     from logctl.admin.changes.preview_tables import PreviewTable
     from logctl.admin.changes.snapshot import Observe, Observer, Snapshot
-    from logctl.admin.contexts.session import Session
+    from logctl.admin.contexts.session import ClusterTarget, Session
 
 Estimator = Callable[["Plan", "Session"], Iterable["Consequence"]]
 """Gets the whole plan, once, and a session with a deadline of its own. It only reads."""
@@ -73,7 +73,7 @@ class ResourceKind(NamedTuple):
     contested_by: str = ""
     """The kind of consequence which warns that a client keeps changing such a resource, and names the resource in the
     field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
-    check_undo: Callable[[Sequence[Change], Snapshot], None] | None = None
+    check_undo: Callable[[Sequence[Change], Snapshot, ClusterTarget], None] | None = None
     """Refuses the undo of changes of this kind, with better advice than the general check."""
     check_steps: Callable[[Plan, Session, Observe], Plan] | None = None
     """Refuses the due steps of any plan at a closed gate, or returns the plan with warnings."""

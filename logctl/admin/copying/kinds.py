@@ -12,7 +12,7 @@ from logctl.admin.changes.executor import naming_bad_arguments
 from logctl.admin.changes.operation import Change, Plan, Risk
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Observe, Resource, Snapshot, SnapshotRequest
-from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.session import ClusterTarget, Session
 from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copies_in, copy_sentence, spans_text
 from logctl.admin.copying.checks import check_other_guard, check_topics, internal_topics
 from logctl.admin.copying.consequences import reader_consequences, record_consequences
@@ -69,7 +69,7 @@ def _with_progress(plan: Plan, copy: RecordCopy) -> Plan:
     return plan._replace(steps=steps, summary=(*lines, _LEFT + spans_text(rest)))
 
 
-def _refuse_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
+def _refuse_undo(changes: Sequence[Change], snapshot: Snapshot, target: ClusterTarget) -> None:
     hint = (
         "move the target's groups past the copies with `logctl group reset`, or delete a target that the copy created"
     )

@@ -12,7 +12,8 @@ from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, agrees, standing_of
-from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.session import ClusterTarget, Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.operations import is_live
@@ -69,7 +70,7 @@ def _moved(change: Change, seen: State) -> str:
     return join_names(f"{place_text(place(key))} is at {now.get(key, 'no offset')}" for key in moved)
 
 
-def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
+def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot, target: ClusterTarget) -> None:
     """Raise StalePlan if a group has committed since these changes, and OperationFailed if a group's members prevent
     the undo. The hint has the reset that restores the old offsets."""
     moved = [
@@ -81,12 +82,12 @@ def refuse_late_undo(changes: Sequence[Change], snapshot: Snapshot) -> None:
     live = [change.resource.name for change in changes if _is_held(change, snapshot.states.get(change.resource))]
     if moved:
         hint = "there were no offsets before the change; `logctl group delete-offsets` removes the present offsets"
-        if command := _reset_command(changes, remove_members=False):
+        if command := _reset_command(changes, target, remove_members=False):
             hint = f"to return to the old offsets anyway, stop the consumers and run: {command}"
         raise StalePlan(f"{join_names(moved)}, so an undo would skip or repeat records", hint)
     if live:
         hint = "stop the consumers, then repeat the undo"
-        if command := _reset_command(changes, remove_members=True):
+        if command := _reset_command(changes, target, remove_members=True):
             hint += f"; or, to remove the members and return to the old offsets, run: {command}"
         groups = join_names(f"group {name} has members" for name in live)
         raise OperationFailed(f"{groups}, and an undo can change only the offsets of an empty group", hint)
@@ -104,7 +105,7 @@ def _is_held(change: Change, seen: State) -> bool:
     return any(now.get(key) != offset for key, offset in old.items()) or not added.isdisjoint(seen["reads"])
 
 
-def _reset_command(changes: Sequence[Change], *, remove_members: bool) -> str:
+def _reset_command(changes: Sequence[Change], target: ClusterTarget, *, remove_members: bool) -> str:
     """Return the command that sets the offsets from before these changes, or '' if there were none."""
     old = {change.resource.name: (change.before or {}).get("offsets", {}) for change in changes}
     rows = [(name, *place(key), offset) for name in old for key, offset in old[name].items() if offset is not None]
@@ -112,4 +113,4 @@ def _reset_command(changes: Sequence[Change], *, remove_members: bool) -> str:
         return ""
     groups = list(dict.fromkeys(row[0] for row in rows))
     reset = find("group", "reset").command_line({"groups": groups, "from_file": "-", "remove_members": remove_members})
-    return f"{shell_words.print_lines([','.join(map(str, row)) for row in rows])} | {reset} -y"
+    return f"{shell_words.print_lines([','.join(map(str, row)) for row in rows])} | {command_for(target, reset)} -y"

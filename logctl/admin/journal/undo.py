@@ -168,7 +168,7 @@ class UndoPlan(NamedTuple):
         there = plan._replace(changes=tuple(change for change in plan.changes if change.resource in touched))
         for kind in dict.fromkeys(change.resource.kind for change in there.changes):
             if check := resource_kind(kind).check_undo:
-                check([change for change in there.changes if change.resource.kind == kind], snapshot)
+                check([change for change in there.changes if change.resource.kind == kind], snapshot, self.target)
         done = self.record.done
         due = {
             resource for number, step in enumerate(plan.steps) if number not in done for resource in about(plan, step)

@@ -12,6 +12,7 @@ from support.fakes.fixed_results import fix_results, offline_session
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import ObservedStates, Snapshot
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups import (
     changes,
     chosen,
@@ -273,10 +274,11 @@ def test_the_check_of_a_reset_waits_for_the_slowest_client(monkeypatch):
 def test_one_later_commit_in_either_direction_refuses_the_undo(operation, offset):
     before = seen(g=group(1), h=group(1, 2))
     made = operation.plan(before).changes
-    overwritten.refuse_late_undo(made, before)
+    overwritten.refuse_late_undo(made, before, ClusterTarget())
     with pytest.raises(StalePlan, match="group h has committed") as refusal:
-        overwritten.refuse_late_undo(made, seen(g=group(1), h=group(50, offset, 50)))
+        overwritten.refuse_late_undo(made, seen(g=group(1), h=group(50, offset, 50)), ClusterTarget(context="prod"))
     assert "h,t,0,1 h,t,1,2" in refusal.value.hint
+    assert "-C prod" in refusal.value.hint
 
 
 @pytest.fixture
