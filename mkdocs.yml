@@ -40,6 +40,7 @@ nav:
           - guides/acls.md
           - guides/compaction.md
           - guides/lag.md
+          - guides/find-a-record.md
           - guides/dead-letters.md
           - guides/history.md
       - Automation:
@@ -93,6 +94,7 @@ nav:
           - reference/notifications.md
           - reference/lag.md
           - reference/history.md
+          - reference/search.md
           - reference/record-copy.md
           - reference/reassignment.md
           - reference/compaction.md

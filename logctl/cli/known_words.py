@@ -176,7 +176,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "record consume --partitions": "--partition",
     "record consume --read-committed": "--isolation read_committed",
     "record consume -r|--regex": Advice("use --include REGEX in place of the topic's name"),
-    "record consume --tail": Advice("use --from -N for the last N records of each partition"),
+    "record consume --tail": Advice("use --newest N, or --from -N for the last N records of each partition"),
     "record consume -k|--print-key|--print-keys": "--print key",
     "record consume -t|--print-timestamps": "--print timestamp",
     "record consume --print-headers": "--print headers",

@@ -70,7 +70,7 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
         OptionGroup("Filters", "key search"),
         OptionGroup("Printing", "output print decode count"),
         OptionGroup("More ranges", "offsets include idle isolation", True),
-        OptionGroup("More filters", "grep key-regex header tombstones invert", True),
+        OptionGroup("More filters", "grep key-regex header tombstones invert skip-unreadable", True),
         OptionGroup("Formats", f"format key-format value-format null-value decode-key {_SCHEMA_FILES}", True),
         OptionGroup("Share groups", "share-group release reject reject-undecodable", True),
     ),

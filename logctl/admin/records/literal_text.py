@@ -1,4 +1,7 @@
-"""Finds a text in a record as any view may show the record: laid out, decoded, escaped or in hexadecimal. Pure."""
+"""Finds a text in a record as any view may show the record: laid out, decoded, escaped or in hexadecimal. Pure.
+
+A new view needs its condition in `row_bounds.py` too, or the prefilter would drop its matches.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from logctl.wire.records import Record
 
 _PIECES: Final = re.compile(r"\s+|[][{}:,=]|[^][{}:,=\s]+")
 _PUNCTUATION: Final = frozenset("[]{}:,=")
-_HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]{8,}")
+HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]{8,}")
 """Fewer digits would occur in most binary data."""
 _ESCAPES: Final = re.compile(r'(?:\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt]))+')
 
@@ -75,7 +78,7 @@ def containing(text: str, decoder: PayloadDecoder) -> Callable[[Record], bool]:
     spellings = dict.fromkeys((text, _with_usual_escapes(text)))
     search = re.compile("|".join(literal_pattern(spelling).pattern for spelling in spellings), re.IGNORECASE).search
     digits = text.replace(" ", "").lower()
-    has_escapes, is_hexadecimal = "\\" in text, _HEXADECIMAL.fullmatch(digits) is not None
+    has_escapes, is_hexadecimal = "\\" in text, HEXADECIMAL.fullmatch(digits) is not None
 
     def is_in(data: bytes | None) -> bool:
         if data is None:

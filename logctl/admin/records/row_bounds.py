@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from logctl.admin.records.decoding import PayloadDecoder
-from logctl.admin.records.literal_text import _HEXADECIMAL
+from logctl.admin.records.literal_text import HEXADECIMAL
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.row_literals import (
     Needle,
@@ -26,7 +26,7 @@ from logctl.admin.records.row_literals import (
     literals_of_shell_pattern,
     with_any,
 )
-from logctl.admin.records.search import _COMPARISONS, _comparison
+from logctl.admin.records.search import COMPARISONS, value_test
 from logctl.admin.records.search_terms import (
     AllOf,
     AnyOf,
@@ -54,7 +54,7 @@ _ESCAPES: Final = (Needle.exact(b"\\u"), Needle.exact(b"\x7f"))
 _ID_HEADERS: Final = [Needle.exact(name.encode()) for name in ID_HEADERS.values()]
 _WITH_ID: Final = b"\0\0\0\0\1\0"
 _WITHOUT_ID: Final = Record(0, 0, b"{}", b"{}", ())
-_NUMBER_SIGNS: Final = {**_COMPARISONS, "=": operator.eq, "!=": operator.ne}
+_NUMBER_SIGNS: Final = {**COMPARISONS, "=": operator.eq, "!=": operator.ne}
 _FAILS, _HOLDS, _UNEXAMINED = range(3)
 
 
@@ -171,7 +171,7 @@ def _text(text: str) -> _Test:
     """The conditions mirror the views in which `literal_text.containing` looks."""
     required = RequiredTexts(() if "\\" in text else _UNESCAPED_RUN.findall(text))
     digits = text.replace(" ", "")
-    whole_bytes = [digits[at:][: (len(digits) - at) & ~1] for at in (0, 1) if _HEXADECIMAL.fullmatch(digits)]
+    whole_bytes = [digits[at:][: (len(digits) - at) & ~1] for at in (0, 1) if HEXADECIMAL.fullmatch(digits)]
     binary = [Needle.exact(bytes.fromhex(pairs)) for pairs in whole_bytes]
     may_spell_null = any(run.lower() in "null" for run in _UNESCAPED_RUN.findall(text))
 
@@ -185,7 +185,7 @@ def _text(text: str) -> _Test:
 def _timed(term: TimestampTerm) -> _Test:
     def test(scan: _Scan) -> Bounds:
         timestamps_ms = scan.rows.timestamps_ms()
-        holds, is_undated = _COMPARISONS[term.sign](timestamps_ms, term.time_ms), timestamps_ms < 0
+        holds, is_undated = COMPARISONS[term.sign](timestamps_ms, term.time_ms), timestamps_ms < 0
         return Bounds(holds | is_undated, ~holds | is_undated)
 
     return test
@@ -193,7 +193,7 @@ def _timed(term: TimestampTerm) -> _Test:
 
 def _whole_part(term: FieldTerm) -> _Test:
     """Return the test of a whole key, value or header."""
-    part, holds = term.field.part, _comparison(term)
+    part, holds = term.field.part, value_test(term)
     literals = {"=": literals_of_shell_pattern, "~": literals_of_regex}.get(term.sign)
     texts = literals(term.operand) if literals else []
     if term.sign == "==" and "\\" not in term.operand:
@@ -232,7 +232,7 @@ def _outcomes(term: FieldTerm) -> Callable[[list[Any]], Any]:
     """Return the function that gives an array of _FAILS, _HOLDS and _UNEXAMINED for values of JSON."""
     from logctl.admin.records.row_fields import MISSING
 
-    holds, compare = _comparison(term), _NUMBER_SIGNS.get(term.sign)
+    holds, compare = value_test(term), _NUMBER_SIGNS.get(term.sign)
     limit = number_of(term.operand) if compare and term.time_ms is None else None
 
     def outcome(value: Any) -> int:

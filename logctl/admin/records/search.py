@@ -57,7 +57,7 @@ from logctl.common.patterns import text_matcher
 from logctl.wire.records import Record
 
 _NO_SCHEMAS: Final = PayloadDecoder()
-_COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
+COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
 _NO_DOCUMENT: Final = object()
 _LONG_BYTES: Final = 8
 _EPOCH_UNITS: Final = ((1e17, 1e-6), (1e14, 1e-3), (1e11, 1), (1e8, 1000))
@@ -260,7 +260,7 @@ def _matching(pattern: re.Pattern[str], decoder: PayloadDecoder) -> Keep:
 
 
 def _timed(term: TimestampTerm) -> Keep:
-    compare = _COMPARISONS[term.sign]
+    compare = COMPARISONS[term.sign]
 
     def test(record: Record) -> bool:
         if record.timestamp < 0:
@@ -272,7 +272,7 @@ def _timed(term: TimestampTerm) -> Keep:
 
 def _compared(term: FieldTerm, documents: _Documents) -> Keep:
     field, path = term.field, term.field.path
-    holds = _comparison(term)
+    holds = value_test(term)
     if field.part == HEADER:
         return lambda record: any(
             name == field.header and holds(None if value is None else matched_text(value))
@@ -293,7 +293,7 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
     return test
 
 
-def _comparison(term: FieldTerm) -> Callable[[Any], bool]:
+def value_test(term: FieldTerm) -> Callable[[Any], bool]:
     """Return the test of a value, which is text or a value of JSON."""
     sign, operand = term.sign, term.operand
     if sign == "~":
@@ -306,7 +306,7 @@ def _comparison(term: FieldTerm) -> Callable[[Any], bool]:
         equal = _equal(operand)
         return equal if sign == "=" else lambda value: not equal(value)
     if term.time_ms is not None:
-        compare, limit_ms = _COMPARISONS[sign], term.time_ms
+        compare, limit_ms = COMPARISONS[sign], term.time_ms
         return lambda value: value not in (None, "") and compare(_time_ms(value, term.name), limit_ms)
     if sign and operand:
         return _ordered(sign, operand)
@@ -337,7 +337,7 @@ def _equal(operand: str) -> Callable[[Any], bool]:
 
 
 def _ordered(sign: str, operand: str) -> Callable[[Any], bool]:
-    compare, limit = _COMPARISONS[sign], number_of(operand)
+    compare, limit = COMPARISONS[sign], number_of(operand)
     assert limit is not None
 
     def holds(value: Any) -> bool:

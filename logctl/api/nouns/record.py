@@ -53,13 +53,20 @@ class RecordCommands(Commands):
         offsets: Names = OMITTED,
         max_messages: int = OMITTED,
         group: str = OMITTED,
-        key: str = OMITTED,
+        key: Names = OMITTED,
         key_regex: str = OMITTED,
         grep: str = OMITTED,
         header: Names = OMITTED,
         search: str = OMITTED,
         tombstones: bool = False,
         invert: bool = False,
+        decode: bool = False,
+        decode_key: bool = False,
+        schema_file: str | None = None,
+        key_schema_file: str | None = None,
+        key_format: Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"] | None = None,
+        value_format: Literal["string", "short", "int", "long", "float", "double", "msgpack", "cbor"] | None = None,
+        skip_unreadable: bool = False,
         rate: float | None = None,
         timestamps: Literal["keep", "now"] | None = None,
         partitioner: str | None = None,
@@ -84,13 +91,20 @@ class RecordCommands(Commands):
             offsets: Read only these offset ranges, without END: 0:100-200,3:0-50.
             max_messages: Copy at most this number of matching records.
             group: Start at this consumer group's offsets and commit the progress: a later run copies only new records.
-            key: Copy only records whose key matches this shell pattern.
+            key: Copy only records whose key matches one of these shell patterns.
             key_regex: Copy only records whose key contains a match of this regular expression.
             grep: Copy only records whose value contains a match of this regular expression.
             header: Copy only records with this header, whose value must match PATTERN if given.
             search: Copy only the records that `record consume --search` finds.
             tombstones: Copy only records whose value is null.
             invert: Invert the record filters.
+            decode: Let the filters see values as `record consume --decode` does.
+            decode_key: Let the filters see keys as `record consume --decode-key` does.
+            schema_file: Decode values for the filters with this schema.
+            key_schema_file: As --schema-file, for keys.
+            key_format: The format in which the filters read keys.
+            value_format: The format in which the filters read values.
+            skip_unreadable: Leave out and count the records that the filters cannot examine, instead of stopping.
             rate: Records to copy per second. Default: unlimited.
             timestamps: Timestamps of the copies. Default: keep, but now with --origin-headers.
             partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: keep the

@@ -83,8 +83,12 @@ AtMost = Annotated[
     typer.Option(
         "-n",
         "--max-messages",
-        help="Stop after this number of matching records, or at the current end; --follow waits for more.",
+        help="Stop after this number of matching records.",
     ),
+]
+Newest = Annotated[
+    int | None,
+    typer.Option("--newest", metavar="N", min=0, help="Read the newest N matches of all partitions."),
 ]
 RecordOutput = Annotated[
     RecordForm,
@@ -128,7 +132,7 @@ FormatterProperty = Annotated[
 Topics = Annotated[
     list[str] | None,
     typer.Argument(
-        metavar="TOPIC...", help="Topics to read: names, shell patterns ('order*'), or partitions (orders:0,1)."
+        metavar="TOPIC...", help="Names, patterns ('order*'), or partitions (orders:0,1)."
     ),
 ]
 Since = Annotated[str | None, typer.Option("--since", "--from-timestamp", metavar="TIME", hidden=True)]
@@ -195,9 +199,8 @@ SearchText = Annotated[
     typer.Option(
         "--search",
         metavar="EXPRESSION",
-        help="Read only records that contain this text, in any case; pasted JSON matches with any spacing. Operators "
-        "add conditions: 'refund $.total>100 !key=test-*' finds records that contain refund, have a JSON field total "
-        "above 100, and have no key that starts with test-.",
+        help="Read only records with this text, or with such fields: '$.total > 100 and $.state != paid'. A search "
+        "also takes or, not, parentheses, key=PATTERN, header:NAME, re:REGEX and 'timestamp > 2h'.",
     ),
 ]
 SkipUnreadable = Annotated[
@@ -241,6 +244,7 @@ def consume_command(
     until: Until = None,
     offsets: Offsets = None,
     at_most: AtMost = None,
+    newest: Newest = None,
     group: ForGroup = None,
     share_group: share.ForShareGroup = None,
     release: share.Release = False,
@@ -304,6 +308,7 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     if given.include is not None and partitions and not given.partitions:
         raise UsageError("TOPIC:PARTITION cannot be combined with --include", "use --partition for all the topics")
     implied = {"partitions": partitions, "start": given.since, "stop": given.until}
+    _check_newest(given)
     share.check_share_options(given.share_group, typed | {name for name, value in implied.items() if value})
     _check_group(given.group, given.count, partitions)
     form, is_shared = given.form, given.share_group is not None
@@ -313,7 +318,8 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
     selection = _selection(session, given, flags, decoded, reading)
     idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
-    options = _options(session, span, partitions, given.at_most, given.isolation, given.follow, idle)
+    at_most = given.at_most if given.newest is None else given.newest
+    options = _options(session, span, partitions, at_most, given.isolation, given.follow, idle)
     options = _with_offsets(options, given.offsets, given.group)
     chosen, matches = _topics(session, names, given.include)
     if selection is not None:
@@ -323,6 +329,7 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
         decoding = ReportedSelection(selection, None if given.skips_unreadable else given.group)
         printed = printed._replace(decoding=decoding, span=_span_text(given, options))
     options = options._replace(wants_topic=matches)
+    printed = printed._replace(is_newest=given.newest is not None)
     warn_of_consume_options(given, typed, _shape(given))
     if not is_shared:
         return read_records(session, given.group, chosen, options, printed, given.count)
@@ -413,6 +420,22 @@ def _decoded_parts(
         if chosen not in _OUTPUT_FORMATS and form is RecordForm.RAW:
             raise UsageError(f"--{part}-format {chosen} cannot be combined with -o raw")
     return [part for part, is_wanted in wanted.items() if is_wanted]
+
+
+def _check_newest(given: SimpleNamespace) -> None:
+    """Raise UsageError for an option beside --newest that reads forwards."""
+    forwards = {
+        "-n": given.at_most,
+        "--follow": given.follow or None,
+        "--idle": given.idle,
+        "--timeout-ms": given.timeout_ms,
+        "--group": given.group,
+        "--share-group": given.share_group,
+    }
+    for flag, value in forwards.items():
+        if given.newest is not None and value is not None:
+            hint = "--from -N starts with the last N records of each partition, and reads forwards"
+            raise UsageError(f"--newest reads backwards from the end, and cannot be combined with {flag}", hint)
 
 
 def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:

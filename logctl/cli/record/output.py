@@ -16,6 +16,7 @@ from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.client.consuming.aborted import AbortWatch
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.newest import NewestConsumer
 from logctl.client.consuming.span_reader import Notice
 from logctl.common.errors import UsageError
 
@@ -26,13 +27,15 @@ if TYPE_CHECKING:
 
 class Printed(NamedTuple):
     """How records are written: `head` goes before the first one. `counted_as_json`: a count is a JSON object.
-    `decoding` reports the records that it could not decode. `span`: the range that is read, in words."""
+    `decoding` reports the records that it could not decode. `span`: the range that is read, in words.
+    `is_newest`: the limit on the number of records selects the newest records."""
 
     write: BatchWriter
     head: bytes = b""
     counted_as_json: bool = False
     decoding: ReportedSelection | None = None
     span: str = ""
+    is_newest: bool = False
 
 
 def _has_properties(session: Session) -> bool:
@@ -78,6 +81,7 @@ class Search:
         self._decoding = printed.decoding
         self._span = printed.span
         self._at_most = options.at_most
+        self._limit_text = ", back to the oldest of these" if printed.is_newest else ", until -n was reached"
         self._consumer = consumer
         self._all = consumer.ahead
         self._shown = is_count or options.keep is not None
@@ -109,7 +113,7 @@ class Search:
             return
         output.flush()
         found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
-        end = ", until the interruption" * is_interrupted or ", until -n was reached" * (self.matched == self._at_most)
+        end = ", until the interruption" * is_interrupted or self._limit_text * (self.matched == self._at_most)
         is_advised = selection.search is not None and not (self.matched or selection.filters.inverted)
         hint = f"; {selection.search.hint}" if is_advised and selection.search and selection.search.hint else ""
         output.note(
@@ -193,12 +197,13 @@ def consume(
         from logctl.admin.records.fast_search import no_records
 
         options = options._replace(keep=lambda record: False, prefilter_in=lambda topic: no_records())
-    consumer = Consumer(session.cluster, topics, options)
+    consumer = (NewestConsumer if printed.is_newest else Consumer)(session.cluster, topics, options)
     consumer.open(session.deadline)
     search = Search(consumer, options, printed, only_count)
     if not only_count:
         print_records(consumer, printed, search, at_once=options.stop is None)
-        if options.stop is not None and options.at_most is not None and search.matched < options.at_most:
+        is_short = options.at_most is not None and search.matched < options.at_most
+        if is_short and options.stop is not None and not printed.is_newest:
             output.note(
                 f"read {counted(search.matched, 'record')} of {options.at_most:,} requested: "
                 "add --follow to wait for more"
