@@ -15,6 +15,7 @@ When the topic is deleted and created again, everything that was read is dropped
 
 from __future__ import annotations
 
+import gc
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -388,6 +389,8 @@ class TopicBrowsing:
             is_search = operation.selection.keep is not None and not last.is_followed
             if time.monotonic() - reported_s >= (_SEARCH_REPORT_EVERY_S if is_search else _REPORT_EVERY_S):
                 self._take(last, operation)
+                if is_search:  # painting leaves cycles; a seldom, large collection would delay a key
+                    gc.collect(1)
                 reported_s = time.monotonic()
                 self.changed()
         operation.check()
