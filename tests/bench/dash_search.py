@@ -2,7 +2,7 @@
 
     .venv/bin/python tests/bench/dash_search.py [--records 600000] [--seconds 6]
 
-One node holds JSON orders in six partitions. For each search, `A` searches the whole topic, and the search is begun
+One node holds JSON orders in six partitions. For each search, `*` searches the whole topic, and the search is begun
 again whenever it ends. Meanwhile rows are marked, and the keys are timed until the title counts the new mark. The
 machine should be quiet. The dashboard's CPU time during a key is less sensitive to that.
 """
@@ -51,8 +51,8 @@ def measure(terminal: Terminal, search: str, records: int, seconds: float) -> tu
         terminal.press(f"t{records // 6 - 4000}\r".encode())  # so that the first search covers only the last records
         terminal.rest(0.3)
         terminal.press(f"/{search}\r".encode())
-        terminal.until(b"press A")
-        terminal.press(b"A")
+        terminal.until(b"press *")
+        terminal.press(b"*")
         terminal.until(SEARCHING)
         terminal.press(END + UP)
         began_s, marks = time.monotonic(), 0

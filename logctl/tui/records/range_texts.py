@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from logctl.admin.records.browse import RecordPage
     from logctl.tui.records.browsing import TopicBrowsing
 
-REST_KEY: Final = "A"
+REST_KEY: Final = "*"
 _MINUTES_END: Final = len("2026-01-31T12:00")
 
 

@@ -42,10 +42,10 @@ def test_a_search_from_a_time_names_its_range_and_one_key_searches_the_rest(node
         screen = dash.wait_for("no record matches")
         assert "searched 1,000 of 6,000 from 2023-11-14T23:36Z" in title(screen)
         assert (
-            "among 1,000 of 6,000 records from 2023-11-14T23:36Z in 2 partitions; press A to search the other 5,000"
+            "among 1,000 of 6,000 records from 2023-11-14T23:36Z in 2 partitions; press * to search the other 5,000"
             in sentences(screen)
         )
-        dash.press("A")
+        dash.press("*")
         screen = dash.wait_for("searched all 6,000 records in 2 partitions")
         assert '{"id": 17,' in screen
         assert "1 match " in screen
@@ -55,11 +55,11 @@ def test_a_search_that_stops_at_a_full_page_says_so(node):
     with dashboard(node.address, "messages", "orders", size=SMALL) as dash:
         dash.wait_for("newest records shown")
         dash.burst("/", *"re:ston|stin", "enter")
-        screen = dash.wait_for("800 matches; press A to search the other 4,000")
+        screen = dash.wait_for("800 matches; press * to search the other 4,000")
         assert "searched newest 2,000 of 6,000, page full" in title(screen)
         dash.press("O")
         assert "2,000 of 6,000 from offset 1,000, page full" in title(dash.wait_for("from offset"))
-        dash.press("A")
+        dash.press("*")
         dash.wait_for("searched all 6,000")
         dash.wait_for("2,400 matches")
 
@@ -71,10 +71,10 @@ def test_a_search_while_following_counts_only_its_matches(node):
         dash.wait_for("following new records")
         dash.burst("/", *"order-0017", "enter")
         dash.wait_for("no record matches")
-        screen = dash.wait_for("0 matches; press A to search the other 4,000")
+        screen = dash.wait_for("0 matches; press * to search the other 4,000")
         assert "searched newest 2,000 of 6,000" in title(screen)
         assert "following new records; press f to stop" in screen
-        dash.press("A")
+        dash.press("*")
         dash.wait_for("1 match; following new records")
         assert "searched all 6,000" in title(dash.wait_for('{"id": 17,'))
 

@@ -328,7 +328,7 @@ def test_pasted_json_and_a_field_find_their_record_and_new_records_are_counted(n
         dash.wait_for("search: $.id == 19")
         dash.wait_for(" 1 match ")
         fill(node.address, "pasted", [(b"late", b"1"), (b"late", b"2")])
-        dash.wait_for("about 2 new records not searched, press A")
+        dash.wait_for("about 2 new records not searched, press *")
 
 
 def test_a_number_is_shown_and_its_tombstone_goes_to_every_partition_with_the_key(node):
