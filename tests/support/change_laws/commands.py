@@ -64,7 +64,16 @@ EXAMPLES = (
 )
 """In this order, each command has something to do. Random runs vary the commands with ALTERNATIVES."""
 
+PREPARATIONS = {
+    # Apache's script alone changes the preferred leader without an election.
+    "partition elect orders --preferred": (
+        "apache kafka-reassign-partitions.sh --execute --reassignment-json-file reordered.json"
+    ),
+}
+"""Example -> the command that gives the example something to do."""
+
 FILES = {
+    "reordered.json": '{"version": 1, "partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2]}]}',
     "acls.yaml": """
 acls:
 - {principal: "User:alice", resource_type: topic, resource_name: orders, operation: describe}
@@ -133,6 +142,7 @@ LEFT_OUT = {
         "txn abort", "txn terminate",
     ),
     "the reader compares no records; integration/admin/test_record_copy.py checks the laws": ("record copy",),
+    "the reader compares no records; promises/test_erase_key.py checks the result": ("compact erase-key",),
     "needs a second log directory": ("logdir move",),
     "needs a login": ("token",),
     "needs a store": ("tier", "backup"),

@@ -41,6 +41,11 @@ class Judge:
         self._reader = reader
         self.state = reader.read()
 
+    def prepare(self, operator, line):
+        """Run a script of Apache's, which is not judged."""
+        result = self._run(operator, f"{line} --bootstrap-server {operator.bootstrap}")
+        assert result.code == 0, result.err
+
     def preview(self, operator, line):
         """Return the command's plan. If the dry run refuses the command, or announces that -y is refused, check the
         real refusal and return None."""

@@ -33,6 +33,7 @@ class Operator:
 
     def __init__(self, home, bootstrap, **variables):
         self.name = home.name
+        self.bootstrap = bootstrap
         self.writes = []
         self.plan_id = None
         self.deputy = self

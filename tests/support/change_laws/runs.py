@@ -3,7 +3,7 @@
 from pathlib import Path
 from random import Random
 
-from support.change_laws.commands import EXAMPLES, FILES, varied
+from support.change_laws.commands import EXAMPLES, FILES, PREPARATIONS, varied
 from support.change_laws.judge import is_reversible
 
 
@@ -12,6 +12,8 @@ def run_examples(judge, operator, seed):
     repeated without a crash."""
     random, undone = Random(seed), set()
     for line in EXAMPLES:
+        if line in PREPARATIONS:
+            judge.prepare(operator, PREPARATIONS[line])
         plan = judge.preview(operator, line)
         assert plan, f"the example is refused: {line}"
         assert plan["steps"], f"the example has nothing to do: {line}"

@@ -32,6 +32,7 @@ def test_the_shell_reads_the_command_line_of_a_change_as_the_same_operation(
     parsed: list[Any] = []
     monkeypatch.setattr(change, "change", lambda session, operation, flags: parsed.append(operation))
     monkeypatch.setenv("LOGCTL_BOOTSTRAP_SERVER", "127.0.0.1:1")
+    monkeypatch.setenv("CUSTOMER", "ann")  # the example of `compact erase-key` reads its key there
     one = ALL[name]
     assert main(shlex.split(one.command_line(one.example))[1:]) == 0
     assert parsed == [one.operation(one.example)]

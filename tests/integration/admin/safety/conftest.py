@@ -28,7 +28,6 @@ class TopicOperator(Operator):
     def __init__(self, home, bootstrap, producer):
         super().__init__(home, bootstrap)
         self.topic, self._producer = f"orders{next(_numbers)}", producer
-        self.bootstrap = bootstrap
         self("topic create @ --partitions 2")
 
     def __call__(self, line, code=0, crash_after=None):
