@@ -326,7 +326,7 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
         from logctl.cli.record.decoded import ReportedSelection
 
         selection.reading.connect(session, chosen)
-        decoding = ReportedSelection(selection, None if given.skips_unreadable else given.group)
+        decoding = ReportedSelection(selection, given.group, given.skips_unreadable)
         printed = printed._replace(decoding=decoding, span=_span_text(given, options))
     options = options._replace(wants_topic=matches)
     printed = printed._replace(is_newest=given.newest is not None)

@@ -6,9 +6,11 @@ out. A record that cannot be examined is not printed, so a group stops before th
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.search_terms import Unexamined
 from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, RecordSelection, UnexaminedRecords
@@ -16,17 +18,25 @@ from logctl.admin.records.text import Undecodable
 from logctl.common.errors import OperationFailed, PartialFailure
 
 if TYPE_CHECKING:
+    from logctl.admin.contexts.target import ClusterTarget
     from logctl.admin.records.browse import Record
     from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 
 
 class ReportedSelection:
-    """`stopping_group`: the group that must not move past a record that cannot be examined."""
+    """`group`: the group that moves past the records that are read. It stops before a record that cannot be examined,
+    unless `skips_unreadable`."""
 
-    def __init__(self, selection: RecordSelection, stopping_group: str | None = None) -> None:
+    def __init__(self, selection: RecordSelection, group: str | None = None, skips_unreadable: bool = False) -> None:
         self.selection = selection
         self.unexamined = UnexaminedRecords()
-        self._stopping_group = stopping_group
+        self._group = group
+        self._stopping_group = None if skips_unreadable else group
+        self._misses: list[int] = []
+        """For a group, the offsets that the filters have left out since the last event."""
+        self._passed: dict[str, dict[int, tuple[int, int]]] = {}
+        """The first offset and the end of the misses that the group has passed, by topic and partition."""
+        self._passed_counts = Counter[str]()
         self._left_out: list[Record] = []
         self._doubts: list[tuple[int, str]] = []
         """The offset and the reason of each unexamined record since the last event."""
@@ -50,22 +60,32 @@ class ReportedSelection:
                 return False
             if isinstance(record.value, Undecodable) or isinstance(record.key, Undecodable):
                 self._left_out.append(record)
+            if self._group:
+                self._misses.append(record.offset)
             return False
 
-        return options._replace(keep=keep_or_note, prefilter_in=selection.prefilter_in)
+        # A group's misses are counted one by one, and a prefilter would hide them.
+        return options._replace(keep=keep_or_note, prefilter_in=None if self._group else selection.prefilter_in)
 
     def printable(self, event: Delivered, is_last: bool) -> Delivered:
         """Return the event up to the record at which the group stops. `is_last`: reading ends with the event's last
         record, because -n is reached."""
         if is_last and event.records:
             self._doubts = [doubt for doubt in self._doubts if doubt[0] < event.records[-1].offset]
+            self._misses = [offset for offset in self._misses if offset < event.records[-1].offset]
         if not (self._doubts and self._stopping_group):
             return event
+        self._misses = [offset for offset in self._misses if offset < self._doubts[0][0]]
         return event._replace(records=[record for record in event.records if record.offset < self._doubts[0][0]])
 
-    def count_unexamined(self, event: Delivered, consumer: Consumer) -> None:
+    def count_left_out(self, event: Delivered, consumer: Consumer) -> None:
         """Call this when the event is written. Raises OperationFailed, with the group's position at the record."""
         doubts, self._doubts = self._doubts, []
+        if self._misses:
+            spans = self._passed.setdefault(event.topic, {})
+            spans[event.partition] = spans.get(event.partition, self._misses)[0], self._misses[-1] + 1
+            self._passed_counts[event.topic] += len(self._misses)
+            self._misses = []
         for offset, reason in doubts:
             if self._stopping_group:
                 consumer.done[event.topic, event.partition] = offset
@@ -93,6 +113,16 @@ class ReportedSelection:
             f"topic {event.topic}, partition {event.partition}, offset {offset}: the {part} was not decoded: {reason}"
             for offset, part, reason in found
         ]
+
+    def passed_warnings(self, target: ClusterTarget) -> Iterator[str]:
+        """Yield, for each topic, how many records the group has passed unprinted, and the command that reads them."""
+        for topic, spans in self._passed.items():
+            offsets = ",".join(f"{number}:{first}-{end}" for number, (first, end) in sorted(spans.items()))
+            command = command_for(target, f"logctl record consume {topic} --offsets {offsets}")
+            yield (
+                f"group {self._group} has also moved past {counted(self._passed_counts[topic], 'record')} of topic "
+                f"{topic} that the filters left out; to read the range with these records, run `{command}`"
+            )
 
     def finish(self) -> None:
         """Raises PartialFailure if a record could not be decoded or examined."""

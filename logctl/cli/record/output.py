@@ -99,7 +99,7 @@ class Search:
             self.clear()
             output.warn(warning)
         if self._decoding:
-            self._decoding.count_unexamined(event, self._consumer)
+            self._decoding.count_left_out(event, self._consumer)
         if self._shown and self._progress.due():
             self._progress.show_line(self._sentence())
 
@@ -185,6 +185,8 @@ def consume_for(
     finally:
         reader.close()
         signal.signal(signal.SIGTERM, before)
+        for sentence in printed.decoding.passed_warnings(session.target) if printed.decoding else ():
+            output.warn(sentence)
     return code
 
 
