@@ -49,8 +49,8 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     "group reset": (OptionGroup("New offsets", f"{_POSITION} to-current"),),
     "stream reset": (OptionGroup("New offsets", _POSITION),),
     "record produce": (
-        OptionGroup("Input", "value key-separator json raw tombstones encode"),
-        OptionGroup("More input", "as-new null-value key-format value-format", True),
+        OptionGroup("Input", "value key-separator json csv key-column raw tombstones encode"),
+        OptionGroup("More input", "as-new json-column null-value key-format value-format", True),
         OptionGroup(
             "Producer", "partitioner find-keys compression acks idempotent transactional-id transaction-timeout", True
         ),
@@ -64,7 +64,8 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     "record copy": (
         OptionGroup("Range", "partition from to max-messages group"),
         OptionGroup("Filters", "offsets key search grep key-regex header tombstones invert", True),
-        OptionGroup("More", "from-bootstrap origin-headers partitioner skip-record allow-repeats", True),
+        OptionGroup("Headers", "origin-headers keep-bookkeeping drop-header set-header", True),
+        OptionGroup("More", "from-bootstrap partitioner skip-record allow-repeats", True),
     ),
     "record consume": (
         OptionGroup("Filters", "key search"),

@@ -218,14 +218,24 @@ def copy(
     partitioner: Annotated[
         str | None,
         Argument(
-            "Choose partitions by this hash of the key, such as murmur2 or crc32. Default: keep the partition numbers "
-            "if both topics have equally many partitions.",
+            "Choose partitions by this hash of the key, such as murmur2 or crc32. Default: the hash that fits the "
+            "target's keys, or else the source's; equally many partitions keep their numbers unless the target's keys "
+            "fit another hash.",
             "NAME",
         ),
     ] = None,
     origin_headers: Annotated[
         bool, Argument("Add the headers logctl.origin.*, with which --to-origin can send the copies back.")
     ] = False,
+    keep_bookkeeping: Annotated[
+        bool, Argument("With --to-origin, keep the dead letters' timestamps and their headers about the failure.")
+    ] = False,
+    drop_header: Annotated[
+        tuple[str, ...], Argument("Leave out the headers whose names match this shell pattern.", "PATTERN")
+    ] = (),
+    set_header: Annotated[
+        tuple[str, ...], Argument("Give each copy this header, in place of its headers of that name.", "NAME=VALUE")
+    ] = (),
     skip_record: Annotated[
         str | None, Argument("Continue a copy without the refused record at which it stopped.", "PARTITION:OFFSET")
     ] = None,
@@ -246,11 +256,12 @@ def copy(
     copy.
 
     Details:
-    The command copies committed records, up to the end offsets of its preview. Keys, values, tombstones and headers
-    stay byte for byte. The records of one source partition keep their order; records of different source partitions do
+    The command copies committed records, up to the end offsets of its preview. Keys, values and tombstones stay
+    byte for byte. The records of one source partition keep their order; records of different source partitions do
     not, even with the same key. Within one cluster, transactions deliver each record once; otherwise an interruption
     may repeat records. A record that the target refuses stops the copy. --to-origin reads the headers of Spring for
-    Apache Kafka, Connect, Streams, share groups and --origin-headers. Exits with 4 if a record had no usable origin,
+    Apache Kafka, Spring Cloud Stream, Quarkus, Connect, Streams, share groups and --origin-headers, removes these
+    headers, and restores the original's timestamp if a header has it. Exits with 4 if a record had no usable origin,
     was deleted before it was read, or was left out by --skip-unreadable.
     """
     given = {
@@ -287,4 +298,5 @@ def copy(
     keeps_timestamps = timestamps == "keep" if timestamps else not origin_headers
     selection = partitions, start, stop, offsets, max_messages, filters, group
     writing = origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
-    return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given, skip_unreadable)
+    rewriting = keep_bookkeeping, tuple(drop_header), tuple(set_header)
+    return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given, skip_unreadable, *rewriting)

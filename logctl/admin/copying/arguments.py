@@ -44,15 +44,22 @@ class CopyTarget(TypedDict):
     is_empty: bool
 
 
-class _FilteredCopy(TypedDict, total=False):
-    """What a plan stores only if the copy has filters."""
+class CopyHeaders(TypedDict):
+    drop: list[str]  # shell patterns of names
+    set: list[str]  # NAME=VALUE
+
+
+class _OptionalParts(TypedDict, total=False):
+    """What a plan stores only if the copy has filters or changes records. Plans of earlier releases lack these keys."""
 
     planned_ms: int  # the time to which '2h ago' in the search refers
     searched: str  # the filters in words
     skips_unreadable: bool  # records that the filters cannot examine are left out
+    restores: bool  # dead letters lose their bookkeeping headers, and get the original's timestamp
+    header_changes: CopyHeaders
 
 
-class RecordCopy(_FilteredCopy):
+class RecordCopy(_OptionalParts):
     id: str  # names the stored progress
     request: str  # the digest by which a repeated command finds this copy
     given: dict[str, Any]  # the command's arguments, for hints

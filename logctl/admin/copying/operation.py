@@ -12,12 +12,13 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, Step, merge_plans
 from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
-from logctl.admin.contexts.record_settings import partitioner_of, record_settings
+from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying import checks
 from logctl.admin.copying.arguments import (
     COPY_ACTION,
     CopyFilters,
+    CopyHeaders,
     CopyTarget,
     RecordCopy,
     copies_in,
@@ -30,7 +31,10 @@ from logctl.admin.copying.arguments import (
     unreadable_advice,
 )
 from logctl.admin.copying.kinds import copy_records
+from logctl.admin.copying.origins import RecordOrigin
+from logctl.admin.copying.passed_records import passed_warnings
 from logctl.admin.copying.progress import read_progress
+from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
 from logctl.admin.journal.cluster_plans import plans_in
@@ -38,6 +42,7 @@ from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.key_placement import copy_placement
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.seals import own_settings
@@ -45,8 +50,7 @@ from logctl.client.consuming.consumer import ConsumeOptions, partition_counts
 from logctl.client.deadline import now_ms
 from logctl.client.names import check_name, or_near
 from logctl.client.positions import PositionKind, parse_position, parse_spans, ranges
-from logctl.client.producing.partitioner import KEY_HASHES, partitioner_named
-from logctl.common.errors import Declined, NotFound, OperationFailed, StalePlan, UsageError
+from logctl.common.errors import AccessDenied, Declined, NotFound, OperationFailed, StalePlan, UsageError
 
 _ON_REQUEST: Final = "--allow-repeats turns transactions off"
 _ORIGIN_HEADERS_BYTES: Final = 1024
@@ -83,12 +87,20 @@ class CopyRecords(NamedTuple):
     skip: str | None
     given: dict[str, Any]
     skips_unreadable: bool = False
+    keeps_bookkeeping: bool = False
+    dropped_headers: tuple[str, ...] = ()
+    set_headers: tuple[str, ...] = ()
 
     def check(self) -> None:
         for name in filter(None, (self.source, self.target)):
             check_name(name)
         if self.target is None and (self.create or self.origin_headers):
             raise UsageError("--to-origin cannot be combined with --create or --origin-headers")
+        if self.target and self.keeps_bookkeeping:
+            raise UsageError("--keep-bookkeeping needs --to-origin", "a copy to a named target keeps all headers")
+        if "" in self.dropped_headers:
+            raise UsageError("--drop-header needs a name or a shell pattern")
+        parse_assignments(self.set_headers)
         if self.rate is not None and not 0 < self.rate < math.inf:
             raise UsageError(f"--rate {self.rate:g}: the records per second must be a number above 0")
         if self.at_most is not None and self.at_most < 1:
@@ -117,11 +129,14 @@ class CopyRecords(NamedTuple):
     # -- a repeated command ------------------------------------------------------------------------------------------
 
     def _digest(self) -> str:
-        """Return a digest of the arguments that decide which records go where."""
+        """Return a digest of the arguments that decide which records go where, and with which headers. Without the
+        options for headers, the digest is that of earlier releases, whose unfinished copies are thus found."""
         decisive = self._replace(
             create=False, rate=None, allow_repeats=False, keeps_timestamps=True, skip=None, given={}
         )
-        return sha256(json.dumps(decisive[: self._fields.index("skips_unreadable")]).encode()).hexdigest()[:16]
+        values = decisive[: self._fields.index("skips_unreadable")]
+        headers = self.keeps_bookkeeping, self.dropped_headers, self.set_headers
+        return sha256(json.dumps((*values, *headers) if any(headers) else values).encode()).hexdigest()[:16]
 
     def _last_copy(self, session: Session) -> tuple[JournalledPlan, RecordCopy, bool] | None:
         """Return this machine's last copy with the same arguments, and whether that copy is over."""
@@ -232,6 +247,7 @@ class CopyRecords(NamedTuple):
             hint = "name a target instead; Connect needs errors.deadletterqueue.context.headers.enable=true"
             raise OperationFailed("; ".join(selection.unrouted_sentences()), hint)
         warnings += [*selection.warnings, *selection.unrouted_sentences()]
+        warnings += self._redrive_warnings(session, selection)
         names = [self.target] if self.target else sorted(selection.origins)
         if not selection.spans or (selection.count == 0 and not (self.group or selection.unexamined)):
             which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
@@ -239,6 +255,7 @@ class CopyRecords(NamedTuple):
                 f"topic {self.source} has no committed record {which}" + f"; searched for {searched}" * bool(searched),
             )
             return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
+        warnings += passed_warnings(session, source, selection, self.group, self.given)
         copy = self._arguments(session, source, topic, selection.spans, names)
         copy["new_settings"] = new_settings
         if searched:
@@ -250,13 +267,28 @@ class CopyRecords(NamedTuple):
         plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
 
+    def _redrive_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
+        def original_command(origin: RecordOrigin, offset: int) -> str:
+            cluster = {name: self.given.get(name) for name in ("from_context", "from_bootstrap")}
+            offsets = f"{origin.partition}:{offset}-{offset + 1}"
+            return copy_command(session, cluster, source=origin.topic, target=origin.topic, offsets=offsets)
+
+        def exists(name: str) -> bool:
+            with suppress(AccessDenied):
+                return bool(checks.existing_topics(session, [name]))
+            return True
+
+        yield from selection.missing.warnings(selection.origins, original_command)
+        yield from selection.missing.doubts(self.source, selection.origins, exists)
+
     def _scanned(self, session: Session, source: Session, selection: CopySelection, planned_ms: int) -> str:
         """Read the records if the plan depends on them, and return the filters in words. Raises OperationFailed for a
         record that the filters cannot examine."""
         filters = record_selection(source, self.source, self.filters, planned_ms)
-        if self.target is None or self.at_most:
+        needs_scan = self.target is None or bool(self.at_most)
+        if needs_scan or (self.group and filters):
             selection.scan(filters, self.at_most, finds_origins=self.target is None)
-        if selection.unexamined and not self.skips_unreadable:
+        if needs_scan and selection.unexamined and not self.skips_unreadable:
             message = f"nothing was copied: the filters cannot examine topic {self.source}, {selection.unexamined}"
             raise OperationFailed(message, unreadable_advice(session, self.given))
         return filters.description if filters else ""
@@ -307,11 +339,6 @@ class CopyRecords(NamedTuple):
     def _arguments(
         self, session: Session, source: Session, topic: Topic, spans: list[list[int]], names: Sequence[str]
     ) -> RecordCopy:
-        partitioner = partitioner_named(self.partitioner or partitioner_of(session.target, session.connection_settings))
-        if partitioner not in KEY_HASHES:
-            raise UsageError(
-                f"the partitioner {partitioner} would not keep the order of a key", "choose a hash with --partitioner"
-            )
         existing = checks.existing_topics(session, names)
         places = [(name, partition.number) for name, target in existing.items() for partition in target.partitions]
         filled = {
@@ -320,6 +347,7 @@ class CopyRecords(NamedTuple):
             if held.first < held.end
         }
         counts = {name: len(existing.get(name, topic).partitions) for name in names}
+        placement = copy_placement(session, source, self.source if self.target else None, counts, self.partitioner)
         copy = RecordCopy(
             id=secrets.token_hex(6),
             request=self._digest(),
@@ -336,13 +364,17 @@ class CopyRecords(NamedTuple):
             new_settings={},
             to_origin=self.target is None,
             origin_headers=self.origin_headers,
-            partitioner=partitioner,
-            keeps_partitions=not self.partitioner and (not self.target or counts[self.target] == len(topic.partitions)),
+            partitioner=placement.partitioner,
+            keeps_partitions=placement.keeps_partitions,
             keeps_timestamps=self.keeps_timestamps,
             rate=self.rate,
             group=self.group,
             repeats_because="",
         )
+        if self.target is None:
+            copy["restores"] = not self.keeps_bookkeeping
+        if self.dropped_headers or self.set_headers:
+            copy["header_changes"] = CopyHeaders(drop=list(self.dropped_headers), set=list(self.set_headers))
         copy["repeats_because"] = _ON_REQUEST if self.allow_repeats else checks.transaction_obstacle(session, copy)
         return copy
 
@@ -374,9 +406,9 @@ def _summary(copy: RecordCopy) -> Iterator[str]:
         yield f"partitions: as the headers say, or else {by_key}"
     else:
         yield "partitions: each record keeps its partition number"
-    yield f"timestamps: {'those of the source' if copy['keeps_timestamps'] else 'the time of the copy'}"
-    if copy["origin_headers"]:
-        yield "headers: logctl.origin.* are added, with which --to-origin can send the copies back"
+    kept = "the original's if a header has it, or else " * copy.get("restores", False) + "those of the source"
+    yield f"timestamps: {kept if copy['keeps_timestamps'] else 'the time of the copy'}"
+    yield from header_lines(copy)
     if not copy["repeats_because"]:
         yield "delivery: each record once, by transactions; read_uncommitted consumers also see aborted copies"
     if copy["group"]:
