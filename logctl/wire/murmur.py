@@ -8,8 +8,8 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final
 
-_M: Final = 0x5BD1E995
-_SEED: Final = 0x9747B28C
+MULTIPLIER: Final = 0x5BD1E995
+SEED: Final = 0x9747B28C
 _MASK: Final = 0xFFFFFFFF
 _FEWEST_TOGETHER: Final = 8
 
@@ -17,17 +17,17 @@ _FEWEST_TOGETHER: Final = 8
 def murmur2(data: bytes) -> int:
     """MurmurHash2, 32 bits, with the seed that Kafka's clients use; unsigned."""
     length = len(data)
-    h = _SEED ^ length
+    h = SEED ^ length
     whole = length & ~3
     for k in memoryview(data)[:whole].cast("I") if _LITTLE else _words(data, whole):
-        k = k * _M & _MASK
+        k = k * MULTIPLIER & _MASK
         k ^= k >> 24
-        h = (h * _M & _MASK) ^ (k * _M & _MASK)
+        h = (h * MULTIPLIER & _MASK) ^ (k * MULTIPLIER & _MASK)
     rest = data[whole:]
     if rest:
-        h = (h ^ int.from_bytes(rest, "little")) * _M & _MASK
+        h = (h ^ int.from_bytes(rest, "little")) * MULTIPLIER & _MASK
     h ^= h >> 13
-    h = h * _M & _MASK
+    h = h * MULTIPLIER & _MASK
     return h ^ (h >> 15)
 
 
@@ -48,18 +48,18 @@ def _together(keys: list[bytes], length: int) -> Iterable[int]:
     padding = bytes(-length % 8)
     word_pairs = array("Q", padding.join([*keys, b""]))
     ones = int.from_bytes((1).to_bytes(8, "little") * len(keys), "little")
-    mask, h, pair = _MASK * ones, (_SEED ^ length) * ones, 0
+    mask, h, pair = _MASK * ones, (SEED ^ length) * ones, 0
     for at in range(0, length, 4):
         pair = pair >> 32 if at % 8 else int.from_bytes(word_pairs[at // 8 :: (length + 7) // 8], "little")
         k = pair & mask
         if at + 4 <= length:
-            k = k * _M & mask
+            k = k * MULTIPLIER & mask
             k ^= k >> 24 & mask
-            h = (h * _M ^ k * _M) & mask
+            h = (h * MULTIPLIER ^ k * MULTIPLIER) & mask
         else:
-            h = (h ^ k) * _M & mask
+            h = (h ^ k) * MULTIPLIER & mask
     h ^= h >> 13 & mask
-    h = h * _M & mask
+    h = h * MULTIPLIER & mask
     h ^= h >> 15 & mask
     return struct.unpack(f"<{len(keys)}Q", h.to_bytes(8 * len(keys), "little"))
 

@@ -1,36 +1,48 @@
 """Turns fetched batches into batches for the targets.
 
 Where a partition is copied as it is, the records are not decoded. Otherwise their keys, or for filters and origins the
-whole records, decide where each record goes. The bytes of key, value and headers are always those of the source.
+whole records, decide where each record goes. The bytes of key and value are always those of the source;
+`rewriting.py` changes headers. A chunk has about the bytes that `pace.py` allows, or else a single record.
 """
 
 from __future__ import annotations
 
 import sys
+import zlib
 from bisect import bisect_left
-from collections import defaultdict
+from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import pairwise, repeat
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from logctl.admin.copying.arguments import RecordCopy
-from logctl.admin.copying.origins import origin_headers
-from logctl.admin.copying.source import destinations, examined, key_destinations
+from logctl.admin.copying.pace import CopyPace
+from logctl.admin.copying.rewriting import changed_rows, changes_records
+from logctl.admin.copying.source import destinations, examined
 from logctl.client.consuming.read_errors import UnreadableBatch, partition_text
 from logctl.client.consuming.span_reader import Portion
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.producing.batches import OutgoingBatch
-from logctl.client.producing.batches_encoding import SourceRows, chosen_rows, read_rows
-from logctl.client.producing.batches_rewriter import BatchRewriter, DamagedRecords, PartitionRewrite, rewritten_rows
+from logctl.client.producing.batches_encoding import LONGEST_HEAD_BYTES, SourceRows, read_rows
+from logctl.client.producing.batches_rewriter import (
+    BatchRewriter,
+    DamagedRecords,
+    PartitionRewrite,
+    halves,
+    rewritten_rows,
+)
+from logctl.client.producing.partitioner import DEFAULT_PARTITIONER, key_hashes
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.compression import DEFAULT_LIMIT_BYTES
 from logctl.wire.errors import WireError
-from logctl.wire.record_columns import Numbers
+from logctl.wire.murmur_rows import murmur2_at
+from logctl.wire.record_columns import Numbers, signed_numbers
 from logctl.wire.record_list import read_records
-from logctl.wire.records import BatchHeader, Record, check_batch, read_varint, record_data, with_more_headers
+from logctl.wire.record_rows import RecordRows
+from logctl.wire.records import BatchHeader, InvalidRecord, Record, check_batch, record_data
 
 if TYPE_CHECKING:
     from logctl.admin.records.selection import RecordSelection
@@ -68,63 +80,85 @@ class CopyChunk(NamedTuple):
     unexamined: Sequence[tuple[int, str]] = ()
 
 
+class _Unpacked(NamedTuple):
+    """A few batches of a partition, and their records without compression."""
+
+    batches: Sequence[memoryview]
+    headers: Sequence[BatchHeader]
+    payloads: Sequence[memoryview]
+
+
+class _Routes(NamedTuple):
+    """`numbers` has the index in `places` of each row's place. The place None is for rows that go nowhere."""
+
+    places: Sequence[TopicPartition | None]
+    numbers: Numbers
+
+
 class ChunkMaker:
     """`limits`: the largest batch of each target whose settings are known."""
 
-    def __init__(self, copy: RecordCopy, selection: RecordSelection | None, limits: Mapping[str, int]) -> None:
-        self._copy, self._selection, self._limits = copy, selection, limits
-        self._needs_records = bool(selection or copy["to_origin"] or copy["origin_headers"])
+    def __init__(
+        self, copy: RecordCopy, selection: RecordSelection | None, limits: Mapping[str, int], pace: CopyPace
+    ) -> None:
+        self._copy, self._selection, self._limits, self._pace = copy, selection, limits, pace
+        self._needs_records = bool(selection or copy["to_origin"] or changes_records(copy))
         is_altered = self._needs_records or copy["rate"]
         self._is_plain = copy["keeps_partitions"] and copy["keeps_timestamps"] and not is_altered
         self._most_records = max(1, int(copy["rate"] * _PACE_S)) if copy["rate"] else sys.maxsize
 
     def chunks(self, portion: Portion) -> Iterator[CopyChunk]:
-        """Yield the chunks of a portion. Raises UnreadableBatch."""
+        """Yield the chunks of a portion, each sized by the pace at that moment. Raises UnreadableBatch."""
         try:
             batches = [(batch, header) for batch in portion.batches if (header := check_batch(batch)).count]
             if self._is_plain and batches and batches[-1][1].last_offset < portion.until:
-                yield self._whole(portion, batches)
+                yield from self._whole(portion, batches)
                 return
-            for records, rows, codec in _decoded(batches, portion.since, self._needs_records):
-                yield from self._selected(portion, records, rows, codec)
+            for unpacked in _unpacked(batches):
+                yield from self._selected(portion, unpacked)
         except WireError as error:
             where = f"{partition_text(portion.partition)}, offsets {portion.since} to {portion.until - 1}"
             hint = f"find the damage with `logctl record verify {portion.partition[0]}`"
             raise UnreadableBatch(f"{where}: a batch cannot be read: {error}", hint) from error
         yield CopyChunk(portion.partition[1], portion.until)
 
-    def _whole(self, portion: Portion, batches: Sequence[_Checked]) -> CopyChunk:
+    def _whole(self, portion: Portion, batches: Sequence[_Checked]) -> Iterator[CopyChunk]:
         [target], number = self._copy["targets"], portion.partition[1]
         rewriter, rewrite = BatchRewriter(), PartitionRewrite(portion.since, self._limits.get(target, sys.maxsize))
         rewriter.add(rewrite)
         for batch, header in batches:
             rewriter.take(batch, header, is_alone=len(batches) == 1)
         rewriter.finish()
-        refused = _refused(number, target, rewrite)
-        placed = [((target, number), batch) for batch in rewrite.batches]
-        return CopyChunk(number, refused.offset if refused else portion.until, placed, refused=refused)
+        refused, left = _refused(number, target, rewrite), deque(rewrite.batches)
+        while True:
+            placed = [((target, number), batch) for batch in _take_batches(left, self._pace.window_bytes)]
+            if not left:
+                break
+            yield CopyChunk(number, left[0].first_offset, placed)
+        yield CopyChunk(number, refused.offset if refused else portion.until, placed, refused=refused)
 
-    def _selected(self, portion: Portion, records: list[Record], rows: SourceRows, codec: int) -> Iterator[CopyChunk]:
+    def _selected(self, portion: Portion, unpacked: _Unpacked) -> Iterator[CopyChunk]:
         copy, number = self._copy, portion.partition[1]
-        kept = np.flatnonzero(rows.offsets < portion.until)
+        rows = read_rows(unpacked.headers, unpacked.payloads, [portion.since] * len(unpacked.headers))
+        kept, records = np.flatnonzero(rows.offsets < portion.until), list[Record]()
         doubts: list[tuple[int, str]] = []
         refused = None
-        if self._selection:
-            matching, doubts = examined(self._selection, copy["source"], records[: len(kept)])
-            kept = np.array(matching, np.int64)
-        if doubts and not copy.get("skips_unreadable"):
-            (offset, reason), doubts = doubts[0], []
-            refused = RefusedRecord(number, offset, UnexaminedRecord(f"the record could not be examined: {reason}"))
-            kept = kept[rows.offsets[kept] < offset]
-        if records:
-            places = destinations(copy, number, [records[row] for row in kept.tolist()])
-        else:
-            places = key_destinations(copy, number, _keys(rows)[: len(kept)])
-        if copy["origin_headers"]:
-            rows = _with_origins(rows, portion.partition, records)
-        for start in range(0, len(kept), self._most_records):
-            part = slice(start, start + self._most_records)
-            chunk = self._routed(number, rows, kept[part], places[part], codec)
+        if self._needs_records:
+            kept, records = self._candidates(unpacked, portion.since, len(kept))
+            matching, doubts = examined(self._selection, copy["source"], records)
+            if doubts and not copy.get("skips_unreadable"):
+                (offset, reason), doubts = doubts[0], []
+                error = UnexaminedRecord(f"the record could not be examined: {reason}")
+                refused = RefusedRecord(number, offset, error)
+                matching = [index for index in matching if records[index].offset < offset]
+            kept, records = kept[matching], [records[index] for index in matching]
+        rows = rows.chosen(kept)
+        routes = self._routes(number, rows, records)
+        if changes_records(copy):
+            rows = changed_rows(copy, portion.partition, rows, records)
+        codec = max(header.compression for header in unpacked.headers)
+        for part in self._parts(rows, unpacked):
+            chunk = self._routed(number, rows, part, routes, codec)
             passed = bisect_left(doubts, (chunk.until, ""))
             yield chunk._replace(unexamined=doubts[:passed])
             doubts = doubts[passed:]
@@ -133,62 +167,99 @@ class ChunkMaker:
         elif doubts:
             yield CopyChunk(number, doubts[-1][0] + 1, unexamined=doubts)
 
-    def _routed(
-        self, number: int, rows: SourceRows, kept: Numbers, places: Sequence[TopicPartition | None], codec: int
-    ) -> CopyChunk:
-        """Return the chunk of the `kept` rows, which go to these places."""
-        by_place: dict[TopicPartition | None, list[int]] = defaultdict(list)
-        for row, place in zip(kept.tolist(), places, strict=True):
-            by_place[place].append(row)
+    def _candidates(self, unpacked: _Unpacked, since: int, count: int) -> tuple[Numbers, list[Record]]:
+        """Return the row numbers and the records that the filters may select, of `count` records from `since` on."""
+        if self._selection and (prefilter := self._selection.prefilter_in(self._copy["source"])):
+            with suppress(InvalidRecord):  # `read_records` accepts a few more batches, and names any damage
+                rows = RecordRows(unpacked.headers, unpacked.payloads)
+                within = np.flatnonzero(rows.offsets >= since)[:count]
+                flagged = np.flatnonzero(prefilter(rows)[within])
+                return flagged, rows.records(within[flagged])
+        records = [record for batch in unpacked.batches for record in read_records(batch) if record.offset >= since]
+        return np.arange(count), records[:count]
+
+    def _routes(self, number: int, rows: SourceRows, records: Sequence[Record]) -> _Routes:
+        copy = self._copy
+        if not copy["to_origin"]:
+            [(topic, target)] = copy["targets"].items()
+            used, numbers = np.unique(_partitions(copy, number, rows, target["partitions"]), return_inverse=True)
+            return _Routes([(topic, partition) for partition in used.tolist()], numbers)
+        found = destinations(copy, number, records)
+        indexes = {place: index for index, place in enumerate(dict.fromkeys(found))}
+        return _Routes(list(indexes), np.fromiter(map(indexes.__getitem__, found), np.int64, len(found)))
+
+    def _parts(self, rows: SourceRows, unpacked: _Unpacked) -> Iterator[Numbers]:
+        """Yield the row numbers of each chunk. The copies are expected to compress as their source has."""
+        ratio = max(1.0, sum(map(len, unpacked.payloads)) / sum(map(len, unpacked.batches)))
+        totals, start = np.append(0, np.cumsum(rows.body_bytes + LONGEST_HEAD_BYTES)), 0
+        while start < len(rows.offsets):
+            fitting = int(np.searchsorted(totals, totals[start] + int(self._pace.window_bytes * ratio), "right")) - 1
+            end = min(max(fitting, start + 1), start + self._most_records)
+            yield np.arange(start, end)
+            start = end
+
+    def _routed(self, number: int, rows: SourceRows, part: Numbers, routes: _Routes, codec: int) -> CopyChunk:
+        """Return the chunk of the rows with the numbers in `part`, which ascend."""
+        is_routed = np.array([place is not None for place in routes.places])[routes.numbers[part]]
+        routed = part[is_routed]
+        ordered = routed[np.argsort(routes.numbers[routed], kind="stable")]
+        firsts = np.flatnonzero(np.diff(routes.numbers[ordered], prepend=-1))
+        places = [place for index in routes.numbers[ordered[firsts]].tolist() if (place := routes.places[index])]
+        chosen = rows.chosen(ordered)._replace(first_rows=[*firsts.tolist(), len(ordered)])
+        if not self._copy["keeps_timestamps"]:
+            chosen.timestamps_ms[:] = now_ms()
+        rewrites = rewritten_rows(chosen, codec, [self._limits.get(topic, sys.maxsize) for topic, _ in places])
         batches = []
-        for place in filter(None, by_place):
-            chosen = chosen_rows(rows, np.array(by_place[place]))
-            if not self._copy["keeps_timestamps"]:
-                chosen.timestamps_ms[:] = now_ms()
-            rewrite = rewritten_rows(chosen, codec, self._limits.get(place[0], sys.maxsize))
+        for place, rewrite in zip(places, rewrites, strict=True):
             if refused := _refused(number, place[0], rewrite):
-                count = int(np.searchsorted(rows.offsets[kept], refused.offset))
-                before = (
-                    self._routed(number, rows, kept[:count], places[:count], codec) if count else CopyChunk(number, 0)
-                )
+                earlier = part[rows.offsets[part] < refused.offset]
+                before = self._routed(number, rows, earlier, routes, codec) if len(earlier) else CopyChunk(number, 0)
                 return before if before.refused else before._replace(until=refused.offset, refused=refused)
             batches += [(place, batch) for batch in rewrite.batches]
-        return CopyChunk(number, int(rows.offsets[kept[-1]]) + 1, batches, rows.offsets[by_place[None]].tolist())
+        return CopyChunk(number, int(rows.offsets[part[-1]]) + 1, batches, rows.offsets[part[~is_routed]].tolist())
 
 
-def _decoded(
-    batches: Sequence[_Checked], since: int, needs_records: bool
-) -> Iterator[tuple[list[Record], SourceRows, int]]:
-    """Yield the records of a few batches at a time, the same records as rows, and a codec of those batches.
-    The list of records stays empty unless `needs_records`."""
-    records, headers, payloads, size_bytes = list[Record](), list[BatchHeader](), list[memoryview](), 0
+def _partitions(copy: RecordCopy, source: int, rows: SourceRows, count: int) -> Numbers:
+    """Return each row's partition among the `count` of a named target, by the rule of `destinations`."""
+    if copy["keeps_partitions"]:
+        return np.full(len(rows.offsets), source)
+    lengths, starts = signed_numbers(rows.data, rows.body_starts)
+    is_null, lengths = lengths < 0, np.maximum(lengths, 0)
+    if copy["partitioner"] == DEFAULT_PARTITIONER:
+        hashes = murmur2_at(rows.data, starts, lengths) & 0x7FFFFFFF
+    else:
+        view, ends = rows.data.data, (starts + lengths).tolist()
+        keys = [view[start:end] for start, end in zip(starts.tolist(), ends, strict=True)]
+        if copy["partitioner"] == "crc32":  # takes views, and needs no call in Python for a key
+            hashes = np.fromiter(map(zlib.crc32, keys), np.int64, len(keys))
+        else:
+            hashes = np.array(key_hashes(list(map(bytes, keys)), copy["partitioner"]), np.int64)
+    return np.where(is_null, source, hashes) % count
+
+
+def _take_batches(left: deque[OutgoingBatch], most_bytes: int) -> list[OutgoingBatch]:
+    """Remove and return the first batches, up to this size. A first batch that is larger is halved until it fits."""
+    with suppress(WireError):  # a damaged batch stays whole, for the target to judge
+        while left and left[0].size_bytes > most_bytes and left[0].count > 1:
+            first, left[0] = halves(left[0])
+            left.appendleft(first)
+    taken: list[OutgoingBatch] = []
+    while left and (not taken or left[0].size_bytes <= most_bytes):
+        most_bytes -= left[0].size_bytes
+        taken.append(left.popleft())
+    return taken
+
+
+def _unpacked(batches: Sequence[_Checked]) -> Iterator[_Unpacked]:
+    """Yield a few batches at a time."""
+    group, size_bytes = list[tuple[memoryview, BatchHeader, memoryview]](), 0
     for count, (batch, header) in enumerate(batches, 1):
-        if needs_records:
-            records += [record for record in read_records(batch) if record.offset >= since]
-        headers.append(header)
-        payloads.append(record_data(header, batch, DEFAULT_LIMIT_BYTES))
-        size_bytes += len(payloads[-1]) + header.count * _RECORD_OBJECT_BYTES
+        payload = record_data(header, batch, DEFAULT_LIMIT_BYTES)
+        group.append((batch, header, payload))
+        size_bytes += len(payload) + header.count * _RECORD_OBJECT_BYTES
         if size_bytes >= _DECODED_BYTES or count == len(batches):
-            codec = max(header.compression for header in headers)
-            if len((rows := read_rows(headers, payloads, [since] * len(headers))).offsets):
-                yield records, rows, codec
-            records, headers, payloads, size_bytes = [], [], [], 0
-
-
-def _keys(rows: SourceRows) -> list[bytes | None]:
-    data, starts = rows.bodies.data, (np.cumsum(rows.body_bytes) - rows.body_bytes).tolist()
-    return [None if size < 0 else data[at : at + size].tobytes() for size, at in map(read_varint, repeat(data), starts)]
-
-
-def _with_origins(rows: SourceRows, source: TopicPartition, records: Sequence[Record]) -> SourceRows:
-    data, bounds = rows.bodies.data, pairwise([0, *np.cumsum(rows.body_bytes).tolist()])
-    bodies = [
-        with_more_headers(data[start:end], origin_headers(source, record))
-        for (start, end), record in zip(bounds, records, strict=True)
-    ]
-    return rows._replace(
-        body_bytes=np.fromiter(map(len, bodies), np.int64), bodies=np.frombuffer(b"".join(bodies), np.uint8)
-    )
+            yield _Unpacked(*zip(*group, strict=True))
+            group, size_bytes = [], 0
 
 
 def _refused(partition: int, target: str, rewrite: PartitionRewrite) -> RefusedRecord | None:

@@ -5,6 +5,7 @@ Theory of operation
 The copy advances from commit to commit. A commit waits for the acknowledgement of every batch, and then stores the next
 source offsets: in the transaction, or else afterwards. A run first fences the earlier runs with its transactional id,
 and only then reads the stored offsets. No transaction is open while the run yields an event or waits for its rate.
+`pace.py` limits the bytes for which a commit waits.
 
 At a refused record, the run commits the records before that record, and stops. If later records of the source partition
 have reached other target partitions, the run aborts instead, and copies that partition again up to the refused record.
@@ -205,7 +206,7 @@ class _CopyRun:
         copy, source = self._copy, self._source
         settings = known_settings(self._session, copy["targets"])
         limits = {name: limit_of(known.values, "max.message.bytes") for name, known in settings.items()}
-        maker = ChunkMaker(copy, selection_of(source, copy), limits)
+        maker = ChunkMaker(copy, selection_of(source, copy), limits, writer.pace)
         reader = committed_reader(
             source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
         )

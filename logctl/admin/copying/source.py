@@ -115,9 +115,10 @@ def destinations(copy: RecordCopy, partition: int, records: Sequence[Record]) ->
     counts = {name: target["partitions"] for name, target in copy["targets"].items()}
     keys = [record.key for record in records]
     if not copy["to_origin"]:
-        return key_destinations(copy, partition, keys)
+        return _key_destinations(copy, partition, keys)
     places: list[TopicPartition | None] = []
-    for origin, number in zip(map(origin_of, records), _hashes(copy, partition, keys), strict=True):
+    origins = (origin_of(record, is_early_plan="restores" not in copy) for record in records)
+    for origin, number in zip(origins, _hashes(copy, partition, keys), strict=True):
         if isinstance(origin, str) or origin.topic not in counts:
             places.append(None)
         elif copy["keeps_partitions"] and 0 <= origin.partition < counts[origin.topic]:
@@ -127,7 +128,7 @@ def destinations(copy: RecordCopy, partition: int, records: Sequence[Record]) ->
     return places
 
 
-def key_destinations(copy: RecordCopy, partition: int, keys: Sequence[bytes | None]) -> list[TopicPartition | None]:
+def _key_destinations(copy: RecordCopy, partition: int, keys: Sequence[bytes | None]) -> list[TopicPartition | None]:
     """Return the same as `destinations` for a copy with a named target."""
     [(topic, target)] = copy["targets"].items()
     if copy["keeps_partitions"]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from logctl.admin.copying.chunks import CopyChunk, RefusedRecord
+from logctl.admin.copying.pace import CopyPace
 from logctl.admin.restoring.writer import new_producer
 from logctl.client.consuming.read_errors import partition_text
 from logctl.client.deadline import Deadline
@@ -18,7 +19,6 @@ from logctl.common.errors import OperationFailed
 from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import CRC_START, TRANSACTIONAL
 
-_QUEUED_BYTES: Final = 6 << 20
 _QUEUED_BATCHES: Final = 2000
 _LOOK_AGAIN_S: Final = 0.2
 
@@ -30,6 +30,7 @@ class CopyWriter(BatchSender[OutgoingBatch]):
     def __init__(self, cluster: Cluster, transaction: TransactionalProducer | None, deadline: Deadline) -> None:
         super().__init__(cluster, deadline.timeout_s, transaction=transaction)
         self.count = 0
+        self.pace = CopyPace()
         self.written: dict[int, int] = {}
         self.dropped: dict[int, int] = {}
         self.refused: list[RefusedRecord] = []
@@ -42,7 +43,7 @@ class CopyWriter(BatchSender[OutgoingBatch]):
         self._queued_bytes = 0
 
     def write(self, chunk: CopyChunk) -> None:
-        """Queue the chunk's batches, and wait while too much is queued."""
+        """Queue the chunk's batches, and wait while more is queued than the pace allows."""
         if self._transaction:
             for topic, numbers in by_topic({place for place, _ in chunk.batches}).items():
                 self._transaction.add_partitions(topic, numbers)
@@ -53,7 +54,7 @@ class CopyWriter(BatchSender[OutgoingBatch]):
                 self._lanes[place] = Lane(place, self._topic_ids.get(place[0], ZERO_UUID), self._identity)
             self.enqueue(self._lanes[place], self._tracked(batch, chunk.partition))
         self.refused += filter(None, [chunk.refused])
-        self._wait_until_queued(_QUEUED_BYTES)
+        self._wait_until_queued(self.pace.window_bytes)
 
     def flush(self) -> None:
         """Wait until each batch is acknowledged or dropped."""
@@ -83,6 +84,7 @@ class CopyWriter(BatchSender[OutgoingBatch]):
                     source = self._release(result.batch)
                     self.written[source] = max(self.written.get(source, 0), result.batch.next_offset)
                     self.count += result.batch.count
+                    self.pace.acknowledge(result.batch.size_bytes)
             self.dispatch()
             if self._queued_bytes <= most_bytes and len(self._sources) <= _QUEUED_BATCHES:
                 return

@@ -20,20 +20,34 @@ from logctl.wire.record_columns import Bytes, Numbers
 from logctl.wire.records import BatchHeader, InvalidRecord
 
 LONGEST_HEAD_BYTES: Final = 5 + 1 + 10 + 5
-_SLICED_BYTES: Final = 400
-"""From this mean size on, a slice for each record is quicker than a mask for all bytes."""
 
 
 class SourceRows(NamedTuple):
-    """One row for each record. `bodies` has the bodies end to end; `first_rows` has the first row of each batch, and
-    the number of rows as its last entry."""
+    """One row for each record. `body_starts` are positions in `data`. `first_rows` has the first row of each batch,
+    and the number of rows as its last entry."""
 
     offsets: Numbers
     timestamps_ms: Numbers
     epochs: Numbers
+    body_starts: Numbers
     body_bytes: Numbers
-    bodies: Bytes
+    data: Bytes
     first_rows: list[int]
+
+    def chosen(self, rows: Numbers) -> SourceRows:
+        """Return the rows with these numbers, as one batch. Only `data` is shared."""
+        columns = self.offsets, self.timestamps_ms, self.epochs, self.body_starts, self.body_bytes
+        offsets, timestamps_ms, epochs, starts, sizes = (column[rows] for column in columns)
+        return SourceRows(offsets, timestamps_ms, epochs, starts, sizes, self.data, [0, len(rows)])
+
+    def bodies(self) -> list[memoryview]:
+        view, bounds = self.data.data, zip(self.body_starts.tolist(), self.body_bytes.tolist(), strict=True)
+        return [view[start : start + size] for start, size in bounds]
+
+    def with_bodies(self, bodies: Sequence[bytes | memoryview]) -> SourceRows:
+        """Return the same rows with other bodies."""
+        sizes, data = np.fromiter(map(len, bodies), np.int64), np.frombuffer(b"".join(bodies), np.uint8)
+        return self._replace(body_starts=np.cumsum(sizes) - sizes, body_bytes=sizes, data=data)
 
 
 class EncodedRecords(NamedTuple):
@@ -69,51 +83,28 @@ def read_rows(headers: Sequence[BatchHeader], payloads: Sequence[memoryview], si
     body = record_columns.key_length_positions(columns)
     kept_counts = np.add.reduceat(is_kept, columns.first_rows, dtype=np.int64)
     first_rows = [0, *np.cumsum(kept_counts).tolist()]
-    starts, ends = body[is_kept], columns.end[is_kept]
-    bodies = _joined(data, starts, ends)
-    return SourceRows(offsets[is_kept], timestamps_ms[is_kept], epochs[is_kept], ends - starts, bodies, first_rows)
+    starts, sizes = body[is_kept], (columns.end - body)[is_kept]
+    return SourceRows(offsets[is_kept], timestamps_ms[is_kept], epochs[is_kept], starts, sizes, data, first_rows)
 
 
-def chosen_rows(rows: SourceRows, chosen: Numbers) -> SourceRows:
-    """Return a copy of the rows with these ascending numbers, as one batch."""
-    sizes, ends = rows.body_bytes[chosen], np.cumsum(rows.body_bytes)[chosen]
-    columns = rows.offsets[chosen], rows.timestamps_ms[chosen], rows.epochs[chosen], sizes
-    return SourceRows(*columns, _sliced(rows.bodies, ends - sizes, ends), [0, len(chosen)])
+def _copy_bodies(rows: SourceRows, target: Bytes, positions: Numbers) -> None:
+    """Copy each body to its position in the target.
+
+    An array operation moves items of one size. So bodies are grouped by the bit length of their size, and each is
+    moved as two items that may overlap: its start, of the group's least size, and its end, which covers the rest."""
+    groups = np.frexp(rows.body_bytes)[1]
+    for group in np.flatnonzero(np.bincount(groups)).tolist():
+        members = np.flatnonzero(groups == group)
+        starts, sizes, places = rows.body_starts[members], rows.body_bytes[members], positions[members]
+        least = int(sizes.min())
+        _items(target, least)[places] = _items(rows.data, least)[starts]
+        if rest := int(sizes.max()) - least:
+            _items(target, rest)[places + sizes - rest] = _items(rows.data, rest)[starts + sizes - rest]
 
 
-def _sliced(data: Bytes, starts: Numbers, ends: Numbers) -> Bytes:
-    view, bounds = data.data, zip(starts.tolist(), ends.tolist(), strict=True)
-    return np.frombuffer(b"".join([view[start:end] for start, end in bounds]), np.uint8)
-
-
-def _joined(data: Bytes, starts: Numbers, ends: Numbers) -> Bytes:
-    """Return the bytes of these ascending ranges, end to end."""
-    if len(data) >= _SLICED_BYTES * len(starts):
-        return _sliced(data, starts, ends)
-    return data[_mask(len(data), starts, ends)]
-
-
-def _spread(joined: Bytes, starts: Numbers, ends: Numbers) -> Bytes:
-    """Return the reverse of `_joined`, with zeros between the ranges."""
-    data = np.zeros(ends[-1], np.uint8)
-    if len(data) < _SLICED_BYTES * len(starts):
-        data[_mask(len(data), starts, ends)] = joined
-        return data
-    source, target, at = joined.data, data.data, 0
-    for start, end in zip(starts.tolist(), ends.tolist(), strict=True):
-        target[start:end] = source[at : (at := at + end - start)]
-    return data
-
-
-def _mask(size: int, starts: Numbers, ends: Numbers) -> NDArray[np.bool_]:
-    """Return whether each position lies in one of these ascending ranges."""
-    gaps, is_inside = np.append(0, ends), np.ones(size, np.bool_)
-    lengths = np.append(starts, size) - gaps
-    for row in np.flatnonzero(lengths > LONGEST_HEAD_BYTES).tolist():  # records that are left out
-        is_inside[gaps[row] : gaps[row] + lengths[row]] = False
-        lengths[row] = 0
-    is_inside[_positions(gaps, lengths)] = False
-    return is_inside
+def _items(data: Bytes, size: int) -> NDArray[np.void]:
+    """Return a view whose item at each position is the `size` bytes from that position on."""
+    return np.ndarray((len(data) - size + 1,), f"V{size}", data, strides=(1,))
 
 
 def encode(rows: SourceRows, cuts: list[int]) -> list[EncodedRecords]:
@@ -129,7 +120,9 @@ def encode(rows: SourceRows, cuts: list[int]) -> list[EncodedRecords]:
     head_bytes = length_bytes + 1 + since_bytes + delta_bytes
     ends = np.cumsum(head_bytes + rows.body_bytes)
     starts = ends - head_bytes - rows.body_bytes
-    data = _spread(rows.bodies, starts + head_bytes, ends)
+    data = np.empty(ends[-1], np.uint8)
+    _copy_bodies(rows, data, starts + head_bytes)
+    data[starts + length_bytes] = 0  # the attributes
     _write_varints(data, starts, length)
     _write_varints(data, starts + length_bytes + 1, since)
     _write_varints(data, starts + head_bytes - delta_bytes, delta)
@@ -148,13 +141,6 @@ def _source_runs(offsets: Numbers, firsts: Numbers) -> list[list[SourceRun]]:
     runs = list(zip(offsets[run_rows].tolist(), np.diff(run_rows, append=len(offsets)).tolist(), strict=True))
     bounds = np.searchsorted(run_rows, firsts).tolist()
     return [runs[start:end] for start, end in zip(bounds, [*bounds[1:], len(runs)], strict=True)]
-
-
-def _positions(starts: Numbers, lengths: Numbers) -> Numbers:
-    """Every position in these ranges."""
-    positions: Numbers = np.repeat(starts - (np.cumsum(lengths) - lengths), lengths)
-    positions += np.arange(len(positions))
-    return positions
 
 
 def _zigzag(numbers: Numbers) -> NDArray[np.uint64]:

@@ -18,8 +18,8 @@ from __future__ import annotations
 
 import sys
 from bisect import bisect_right
-from collections.abc import Iterator
-from itertools import groupby
+from collections.abc import Iterator, Sequence
+from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -203,12 +203,18 @@ def halves(batch: OutgoingBatch) -> list[OutgoingBatch]:
     return rewrite.batches
 
 
-def rewritten_rows(rows: SourceRows, codec: int, max_batch_bytes: int) -> PartitionRewrite:
-    """Return the batches for these records. With a `fault`, the batches also have the records behind the fault."""
-    rewrite, ends = PartitionRewrite(0, max_batch_bytes), np.cumsum(rows.body_bytes + LONGEST_HEAD_BYTES).data
-    for records in encode(rows, list(_batch_starts(ends, 0, len(ends), max_batch_bytes))):
+def rewritten_rows(rows: SourceRows, codec: int, limits: Sequence[int]) -> list[PartitionRewrite]:
+    """Return the batches for several partitions. `rows.first_rows` has the first row of each partition, and `limits`
+    the size of its largest batch. With a `fault`, the batches also have the records behind the fault."""
+    rewrites, ends = [PartitionRewrite(0, limit) for limit in limits], np.cumsum(rows.body_bytes + LONGEST_HEAD_BYTES)
+    owners = {
+        start: rewrite
+        for rewrite, (row, end) in zip(rewrites, pairwise(rows.first_rows), strict=True)
+        for start in _batch_starts(ends.data, row, end, rewrite.max_batch_bytes)
+    }
+    for rewrite, records in zip(owners.values(), encode(rows, list(owners)) if owners else (), strict=True):
         _append(rewrite, records, codec)
-    return rewrite
+    return rewrites
 
 
 def _rows(unpacked: list[_Unpacked]) -> SourceRows:
