@@ -486,17 +486,6 @@ def header_section(headers: Headers) -> bytes:
     return b"".join(parts)
 
 
-def with_more_headers(body: bytes | memoryview, headers: Headers) -> bytes:
-    """Return a valid record's bytes from its key length on, with these headers behind its own."""
-    section = 0
-    for _ in ("key", "value"):
-        length, section = read_varint(body, section)
-        section += max(length, 0)
-    count, first = read_varint(body, section)
-    added = header_section(headers)[len(_zigzag(len(headers))) :]
-    return b"".join((body[:section], _zigzag(count + len(headers)), body[first:], added))
-
-
 def _add_bytes(parts: list[bytes], data: bytes | None) -> None:
     if data is None:
         parts.append(_NULL_LENGTH)
