@@ -27,9 +27,9 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import iso_time
+from logctl.admin.records import foreign_dumps
 from logctl.admin.records.numbers import NUMBER_FORMATS, number_bytes
 from logctl.common.errors import UsageError
-from logctl.common.files.spreadsheets import marked
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record, RecordRun
 
 _AVRO_JSON: Final = "avro-json"
@@ -188,16 +188,25 @@ _BLANK_IN_FILES: Final = b" \t\r\x1a"
 
 
 def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parsed | None:
-    """One JSON line as a record, None for a blank one. "topic", "offset" and "delivery_count" are ignored.
+    """One JSON line of logctl or kcat as a record, None for a blank one.
     `encoded`: the parts that a schema will encode, 'key' and 'value'. Raises UsageError naming line and field."""
     if not line.strip(_BLANK_IN_FILES):
         return None
     item = _loaded(line, number)
     if not isinstance(item, dict):
         raise UsageError(f"line {number}: a JSON object was expected, with fields like key and value", _ONE_A_LINE)
+    if foreign_dumps.is_of_kcat(item):
+        item = foreign_dumps.from_kcat(item, number)
+        for part in encoded:
+            parse_document(item, part, number)
+    return record_of(item, number, encoded)
+
+
+def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) -> Parsed:
+    """The record of a line's fields. "topic", "offset" and "delivery_count" are ignored. Raises UsageError."""
     strange = sorted(item.keys() - _FIELDS - _MARKED)
     if strange:
-        hint = f"valid fields: {', '.join(sorted(_FIELDS))}"
+        hint = f"valid fields: {', '.join(sorted(_FIELDS))}; {foreign_dumps.conversion_hint(item)}"
         raise UsageError(f"line {number}: unknown field {strange[0]!r} in the JSON record", hint)
     record = NewRecord(
         _part_of(item, "key", number, "key" in encoded),
@@ -217,13 +226,33 @@ def parse_json_as_new(line: bytes, number: int, encoded: Collection[str] = ()) -
     return None if parsed is None else Parsed(parsed.record._replace(timestamp=NO_TIMESTAMP), None)
 
 
+def document_of(text: str, subject: str, hint: str = "") -> Any:
+    """Parse the JSON within a cell or string. Raises UsageError that begins with `subject`."""
+    from logctl.common.files import exact_json, json_text, sizes
+
+    if json_text.has_too_many_values(text):
+        raise sizes.too_many_values(subject)
+    try:
+        return exact_json.loads(text)
+    except (ValueError, RecursionError) as error:
+        raise UsageError(f"{subject} is not JSON: {error}", hint) from None
+
+
+def parse_document(item: dict[str, Any], part: str, number: int) -> None:
+    """Replace the text of a key or value by its JSON document, which a schema is to encode. Raises UsageError."""
+    if isinstance(item.get(part), str) and f"{part}_encoding" not in item:
+        item |= {part: document_of(item[part], f"line {number}: the {part}"), f"{part}_needs_schema": True}
+
+
 def _loaded(line: bytes, number: int) -> Any:
     from logctl.common.files import exact_json, json_text, sizes
 
+    may_be_binary = line.startswith(foreign_dumps.KCAT_START) and b',"payload":' in line
     try:
-        if json_text.has_too_many_values(text := line.decode()):
+        if json_text.has_too_many_values(text := line.decode(errors="surrogateescape" if may_be_binary else "strict")):
             raise sizes.too_many_values(f"line {number}")
-        return exact_json.loads(text)
+        item = exact_json.loads(text)
+        return item if not may_be_binary or foreign_dumps.is_of_kcat(item) else exact_json.loads(line.decode())
     except UnicodeDecodeError as error:
         raise UsageError(f"line {number} is not UTF-8 text: byte {error.start + 1} is invalid") from None
     except RecursionError:
@@ -265,7 +294,7 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
         raise UsageError(f"line {number}: {name}_message must be the name of a Protobuf message")
     if name not in item or (item[name] is None and schema_id < 0 and not needs_schema):
         return None
-    document = DecodedJson.of(_json_of(item[name]), schema_id if schema_id >= 0 else None, message or "")
+    document = DecodedJson.of(json_of(item[name]), schema_id if schema_id >= 0 else None, message or "")
     document.is_avro_json = item.get(f"{name}_encoding") == _AVRO_JSON
     return document
 
@@ -278,7 +307,7 @@ def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
     if value is None:
         return None
     if encoding is None:
-        return value.encode("utf-8", "surrogatepass") if isinstance(value, str) else _json_of(value)
+        return value.encode("utf-8", "surrogatepass") if isinstance(value, str) else json_of(value)
     decode = _DECODERS.get(encoding) if isinstance(encoding, str) else None
     if decode is None or not isinstance(value, str):
         raise UsageError(
@@ -298,12 +327,12 @@ def _document_bytes(document: Any, encoding: str, subject: str) -> ExactBytes:
         hint = "export the stored bytes with --key-format base64 --value-format base64, or use `logctl record copy`"
         raise UsageError(f"{subject} was decoded for display, and its stored bytes cannot be made from it", hint)
     try:
-        return ExactBytes(document_bytes(_json_of(document), encoding))
+        return ExactBytes(document_bytes(json_of(document), encoding))
     except ValueError as error:
         raise UsageError(f"{subject} cannot be written as {encoding}: {error}") from None
 
 
-def _json_of(value: Any) -> bytes:
+def json_of(value: Any) -> bytes:
     from logctl.common.files import exact_json
 
     return exact_json.compact(value).encode("utf-8", "backslashreplace")  # half a character can only be an escape
@@ -349,11 +378,11 @@ def as_item(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
         "offset": record.offset,
         **({"delivery_count": record.delivery_count} if isinstance(record, CountedRecord) else {}),
         "timestamp": record.timestamp,
-        **_text_of("key", record.key, forms.key),
-        **_schema_fields("key", record.key),
-        **_text_of("value", record.value, forms.value),
-        **_schema_fields("value", record.value),
-        "headers": [{"key": name, **_text_of("value", value)} for name, value in record.headers],
+        **text_fields("key", record.key, forms.key),
+        **schema_fields("key", record.key),
+        **text_fields("value", record.value, forms.value),
+        **schema_fields("value", record.value),
+        "headers": [{"key": name, **text_fields("value", value)} for name, value in record.headers],
     }
 
 
@@ -369,7 +398,7 @@ def as_json(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
     return text.encode("utf-8", "backslashreplace") + b"\n"
 
 
-def _text_of(name: str, value: bytes | None, form: str = "string") -> dict[str, Any]:
+def text_fields(name: str, value: bytes | None, form: str = "string") -> dict[str, Any]:
     if value is None:
         return {name: None}
     if isinstance(value, DecodedJson):
@@ -397,7 +426,7 @@ def _decoded_fields(name: str, value: DecodedJson) -> dict[str, Any]:
     return fields
 
 
-def _schema_fields(name: str, value: Any) -> dict[str, Any]:
+def schema_fields(name: str, value: Any) -> dict[str, Any]:
     if not isinstance(value, DecodedJson):
         return {f"{name}_needs_schema": True} if getattr(value, "needs_schema", False) else {}
     fields: dict[str, Any] = {}
@@ -535,38 +564,15 @@ def values(null: bytes = b"", form: str = "string") -> BatchWriter:
     return template("%s\n", null, Forms(value=form))
 
 
-CSV_TITLES: Final = b"topic,partition,offset,timestamp,key,value,headers\n"
-SHARED_CSV_TITLES: Final = CSV_TITLES.replace(b"\n", b",delivery_count\n")
+CSV_TITLES: Final = b"topic,partition,offset,timestamp,key,value,headers,exact\n"
+SHARED_CSV_TITLES: Final = CSV_TITLES.replace(b",exact", b",delivery_count,exact")
 
 
 def as_csv(null: bytes, forms: Forms) -> Writer:
-    """A writer of CSV lines, in the order of CSV_TITLES; bytes that are no text are written as base64."""
+    """A writer of CSV lines, in the order of CSV_TITLES."""
+    from logctl.admin.records import csv_export
 
-    def cell(value: bytes | None, form: str) -> str:
-        return null.decode("utf-8", "replace") if value is None else str(_shown(value, form))
-
-    def line(topic: str, partition: int, record: Record) -> bytes:
-        headers = ",".join(f"{name}={cell(value, 'string')}" for name, value in record.headers)
-        key, value = cell(record.key, forms.key), cell(record.value, forms.value)
-        numbers = str(partition), str(record.offset), iso_time(record.timestamp)
-        counts = (str(record.delivery_count),) if isinstance(record, CountedRecord) else ()
-        cells = (marked(topic), *numbers, marked(key), marked(value), marked(headers), *counts)
-        return ",".join(map(_csv_cell, cells)).encode("utf-8", "backslashreplace") + b"\n"
-
-    return line
-
-
-def _shown(value: bytes, form: str) -> str:
-    try:
-        return in_form(value, form).decode()
-    except UnicodeDecodeError:
-        return base64.b64encode(value).decode()
-
-
-def _csv_cell(text: str) -> str:
-    if any(sign in text for sign in ',"\n\r'):
-        return '"' + text.replace('"', '""') + '"'
-    return text
+    return csv_export.as_csv(null, forms)
 
 
 def raw() -> BatchWriter:

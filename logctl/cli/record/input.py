@@ -110,6 +110,13 @@ def chunks(
         yield chunk
 
 
+def pieces(descriptor: int, interrupts: Interrupts, patience_s: Callable[[], float]) -> Iterator[bytes | None]:
+    """Yield as `chunks`, and then an empty piece, unless Ctrl-C cut the input off."""
+    yield from chunks(descriptor, interrupts, patience_s)
+    if not interrupts.pending:
+        yield b""
+
+
 def lines(
     descriptor: int,
     interrupts: Interrupts,

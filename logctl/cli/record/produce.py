@@ -31,7 +31,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from logctl.admin.contexts.session import Session
+    from logctl.admin.records.key_placement import PartitionerChoice
     from logctl.admin.records.text import LineFormat, Parsed
+    from logctl.cli.record.csv_input import CsvFile
     from logctl.cli.record.producing import Source
     from logctl.client.producing.producer import ProduceOptions
     from logctl.wire.records import NewRecord
@@ -48,7 +50,8 @@ KeySeparator = Annotated[
 AsNew = Annotated[
     bool,
     typer.Option(
-        "--as-new", help="With --json: ignore the partition and timestamp in each input record, and assign new ones."
+        "--as-new",
+        help="With --json or --csv: ignore the partition and timestamp in each input record, and assign new ones.",
     ),
 ]
 TransactionalId = Annotated[
@@ -96,7 +99,8 @@ Partitioner = Annotated[
         "--partitioner",
         metavar="NAME",
         help="Hash that places keys: murmur2 (Java), crc32 (librdkafka, kcat), fnv1a (Sarama), fnv1a-reference, "
-        "kafkajs-legacy or random; librdkafka's names work too. Default: the property partitioner, or murmur2. "
+        "kafkajs-legacy or random; librdkafka's names work too. Also replaces the partitions in the input. Default: "
+        "the property partitioner, or the hash that fits the topic's keys, or the input's, or murmur2. "
         "Warns if the topic's existing keys were placed by another partitioner.",
     ),
 ]
@@ -128,7 +132,23 @@ _FORMAT_HELP = (
 KeyFormat = Annotated[InputForm | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"))]
 ValueFormat = Annotated[InputForm | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"))]
 JsonLines = Annotated[
-    bool, typer.Option("--json", help="Read each input line as a JSON record, as `record consume -o json` prints it.")
+    bool, typer.Option("--json", help="Read JSON records, as `record consume -o json` or `kcat -J` prints them.")
+]
+Csv = Annotated[
+    bool,
+    typer.Option("--csv", help="Read `record consume -o csv`, or any table with a header row as JSON values."),
+]
+KeyColumn = Annotated[
+    str | None, typer.Option("--key-column", metavar="NAME", help="With --csv: the table's column that is the key.")
+]
+JsonColumns = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--json-column",
+        metavar="NAME",
+        help="With --csv: read this column's cells as JSON, such as numbers or true, and empty cells as null. "
+        "Other cells are strings.",
+    ),
 ]
 ReaderProperties = Annotated[
     list[str] | None, typer.Option("--property", "--reader-property", metavar="NAME=VALUE", hidden=True)
@@ -160,6 +180,9 @@ def produce_command(
     transactional_id: TransactionalId = None,
     transaction_timeout: TransactionTimeout = None,
     json_lines: JsonLines = False,
+    csv: Csv = False,
+    key_column: KeyColumn = None,
+    json_columns: JsonColumns = None,
     as_new: AsNew = False,
     raw_input: Annotated[bool, typer.Option("--raw", help="Write all of stdin, or each FILE, as one value.")] = False,
     reader: ReaderProperties = None,
@@ -194,18 +217,21 @@ def produce_command(
     schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
-    has_keys = bool(json_lines or reader or tombstones) or (key_separator, key) != (None, None)
+    shape = _Shape(json_lines, as_new, raw_input, reader, value, csv, key_column, json_columns)
     if not raw_input:
-        schemas = _with_usual_schemas(session, topic, schemas, (key_form is None and has_keys, value_form is None))
-    encoding = _Encoding(schemas, schema.StyleFlags(avro_json, id_place, proto_path), json_lines, key_form, value_form)
-    source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader, value), schemas)
+        applies = key_form is None and _has_keys(plain, shape), value_form is None
+        schemas = _with_usual_schemas(session, topic, schemas, applies)
+    style = schema.StyleFlags(avro_json, id_place, proto_path)
+    encoding = _Encoding(schemas, style, json_lines or csv, key_form, value_form)
+    source = _source(inputs, partition, plain, shape, schemas)
     if json_lines or reader:
         warn_of_unused(session.front_end.warn, "with --json or --property", {"--null-value": null_value})
-    elif (key_separator, key, tombstones) == (None, None, False):
+    elif not _has_keys(plain, shape):
         warn_of_unused(session.front_end.warn, "on records without keys", {"--key-format": key_form})
     elif key_separator is not None:
         warn_of_unused(session.front_end.warn, "with --key-separator: each line has its own key", {"--key": key})
-    options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
+    source = source._replace(choice=_partitioner(session, partitioner, partition))
+    options = _options(session, acks, compression, idempotent)
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)
 
@@ -222,14 +248,13 @@ def _destination_and_files(
     return topic, numbers[0] if numbers else None, (*([first] if named and first else ()), *files)
 
 
-def _partitioner(session: Session, name: str | None, partition: int | None) -> str:
+def _partitioner(session: Session, name: str | None, partition: int | None) -> PartitionerChoice:
     """Raises UsageError."""
-    from logctl.admin.contexts.record_settings import partitioner_of
-    from logctl.client.producing.partitioner import partitioner_named
+    from logctl.admin.records.key_placement import partitioner_choice
 
     if partition is not None and name is not None:
         raise UsageError("--partition cannot be combined with --partitioner", "TOPIC:PARTITION counts as --partition")
-    return partitioner_of(session.target, session.connection_settings) if name is None else partitioner_named(name)
+    return partitioner_choice(session, name)
 
 
 class _Encoding(NamedTuple):
@@ -324,6 +349,15 @@ class _Shape(NamedTuple):
     raw: bool
     reader: list[str] | None
     value: str | None
+    csv: bool
+    key_column: str | None
+    json_columns: list[str] | None
+
+
+def _has_keys(plain: _PlainOptions, shape: _Shape) -> bool:
+    """Whether the records of the input may have keys."""
+    is_keyed = shape.json_lines or shape.csv or shape.reader or plain.tombstones
+    return bool(is_keyed) or (plain.separator, plain.key) != (None, None)
 
 
 def _source(
@@ -343,12 +377,11 @@ def _source(
     }  # fmt: skip
     shapes = {
         "--json": shape.json_lines, "--raw": shape.raw, "--tombstones": plain.tombstones, "--property": shape.reader,
-        "--value": shape.value is not None,
+        "--value": shape.value is not None, "--csv": shape.csv,
     }  # fmt: skip
     _check_shape({name for name in shapes if shapes[name]}, {name for name in given if given[name] is not None})
     encoded = [flags.part for flags in schemas if flags.is_given]
-    has_keys = shape.json_lines or shape.reader or plain.tombstones or (plain.separator, plain.key) != (None, None)
-    if "key" in encoded and not has_keys:
+    if "key" in encoded and not _has_keys(plain, shape):
         hint = "set a record key with --key, or read keys from the input with --key-separator, --json or --tombstones"
         raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
     lines = _line_format(*plain[:-1])
@@ -356,20 +389,17 @@ def _source(
     is_document = shape.json_lines or plain.tombstones or ("value" in encoded and plain.separator is None)
     source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, is_document)
     source = source._replace(finds_keys=True if plain.tombstones and plain.find_keys is None else plain.find_keys)
+    source = source._replace(csv=_csv_reader(shape, plain.null_value, encoded))
     if shape.value is not None and files:
         raise UsageError(f"--value cannot be combined with the input file {files[0]}", "quote a value with spaces")
     check(source.files)
     return source if shape.value is None else source._replace(files=(), only_line=as_bytes(shape.value))
 
 
-def _options(
-    session: Session, acks: Acks, compression: Compression, idempotent: bool, partitioner: str
-) -> ProduceOptions:
+def _options(session: Session, acks: Acks, compression: Compression, idempotent: bool) -> ProduceOptions:
     from logctl.client.producing.producer import ProduceOptions
 
-    return ProduceOptions(
-        acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line", partitioner=partitioner
-    )
+    return ProduceOptions(acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line")
 
 
 def _write(
@@ -409,6 +439,11 @@ def _check_shape(shapes: set[str], plain: set[str]) -> None:
     if "--json" in shapes and (plain or len(shapes) > 1):
         others = sorted((shapes | plain) - {"--json"})
         raise UsageError(f"--json reads whole records from the input and cannot be combined with {', '.join(others)}")
+    if "--csv" in shapes and plain:
+        raise UsageError(
+            f"--csv reads whole records from the input and cannot be combined with {', '.join(sorted(plain))}",
+            "the separator is detected, and --key-column NAME selects the key",
+        )
     if len(shapes) > 1:
         first, second, *_ = sorted(shapes)
         raise UsageError(f"{first} selects the format of the input and cannot be combined with {second}")
@@ -449,13 +484,26 @@ def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Par
 
     if shape.json_lines:
         return partial(parse_json_as_new if shape.as_new else parse_json, encoded=encoded)
-    if shape.as_new:
-        raise UsageError("--as-new, which ignores the partition and timestamp of JSON input records, needs --json")
+    if shape.as_new and not shape.csv:
+        raise UsageError("--as-new, which ignores the partition and timestamp of input records, needs --json or --csv")
     if shape.reader:
         from logctl.admin.records.console import console_reader
 
         return console_reader(shape.reader).parse
     return None
+
+
+def _csv_reader(shape: _Shape, null: str | None, encoded: Sequence[str]) -> Callable[[str], CsvFile] | None:
+    """None without --csv. Raises UsageError for options that need --csv."""
+    if not shape.csv:
+        if shape.key_column is not None or shape.json_columns:
+            raise UsageError(f"{'--json-column' if shape.key_column is None else '--key-column'} needs --csv")
+        return None
+    from logctl.admin.records.csv_loading import CsvOptions
+    from logctl.cli.record.csv_input import CsvFile
+
+    options = CsvOptions(shape.key_column, tuple(shape.json_columns or ()), null, encoded, shape.as_new)
+    return partial(CsvFile, options=options)
 
 
 def _separator(text: str | None) -> bytes | None:

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.admin.records.key_placement import quoted_key
+from logctl.admin.listings.wording import counted
+from logctl.admin.records.key_placement import PartitionerChoice, quoted_key
 from logctl.admin.records.numbers import number_text
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
 from logctl.cli.record import input as intake
@@ -25,6 +26,9 @@ from logctl.client.producing.producer import ProduceOptions, Producer, Tally
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.files.text import STDIN, source_name
+
+if TYPE_CHECKING:
+    from logctl.cli.record.csv_input import CsvFile
 
 _RECENT_MS: Final = 60_000
 """Younger timestamps are not worth a request for the topic's retention."""
@@ -43,7 +47,8 @@ class InputStopped(Exception):
 class Source(NamedTuple):
     """Where records come from and how a line is read. `document`: the lines are text to be understood, and no
     payloads. `encode`: applies the schemas to the record of a line. `parse` None: `plain` reads the lines.
-    `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key. `only_line` replaces the files."""
+    `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key. `only_line` replaces the files.
+    `csv` makes the reader of a CSV file from the file's name."""
 
     files: tuple[str, ...]
     parse: Callable[[bytes, int], Parsed | None] | None
@@ -55,13 +60,15 @@ class Source(NamedTuple):
     finds_keys: bool | None = None
     key_format: str = "string"
     only_line: bytes | None = None
+    csv: Callable[[str], CsvFile] | None = None
+    choice: PartitionerChoice = PartitionerChoice()
 
     def records(
         self, interrupts: intake.Interrupts, meter: intake.Meter, patience_s: Callable[[], float]
     ) -> Iterator[LineRun | list[tuple[Parsed, int]] | None]:
         """Records with the number of their line, in runs or lists; None when nothing is waiting."""
         if self.only_line is not None:
-            yield from self._parsed([self.only_line], 0, "--value", 0)
+            yield from self._encoded(self._parsed([self.only_line], 0), "--value", 0)
             return
         number = 0
         for name in self.files:
@@ -74,6 +81,13 @@ class Source(NamedTuple):
                     if not interrupts.pending:
                         yield [(self._whole(value, name), number)]
                     continue
+                if self.csv is not None:
+                    file = self.csv(source_name(name))
+                    for piece in intake.pieces(descriptor, interrupts, patience_s):
+                        meter.read_bytes += len(piece or b"")
+                        yield from [None] if piece is None else self._encoded(file.records(piece), name, first)
+                    number += file.line_count
+                    continue
                 groups = intake.lines(
                     descriptor, interrupts, name=source_name(name), document=self.document, patience_s=patience_s
                 )
@@ -81,8 +95,13 @@ class Source(NamedTuple):
                     if lines is None:
                         yield None
                         continue
+                    if number == first:
+                        _warn_if_csv(lines[0], self.plain.separator, name)
                     run = self.plain.parse_run(lines) if self.parse is None and self.encode is None else None
-                    yield from [LineRun(run, number + 1)] if run else self._parsed(lines, number, name, first)
+                    if run:
+                        yield LineRun(run, number + 1)
+                    else:
+                        yield from self._encoded(self._parsed(lines, number - first), name, first)
                     number += len(lines)
                     meter.read_bytes += sum(map(len, lines)) + len(lines)
 
@@ -102,25 +121,42 @@ class Source(NamedTuple):
         except UsageError as error:
             raise UsageError(error.reason, where=source_name(name)) from None
 
-    def _parsed(self, lines: list[bytes], number: int, name: str, first: int) -> Iterator[list[tuple[Parsed, int]]]:
-        """The records of the lines; those before a malformed line are handed over before its error is raised. `first`:
-        how many lines the files before this one had."""
-        parse, encode = self.parse or self.plain.parse, self.encode
+    def _parsed(self, lines: list[bytes], before: int) -> Iterator[tuple[Parsed, int]]:
+        """Yield the records of the lines with their numbers. `before`: the number of earlier lines in the file."""
+        parse = self.parse or self.plain.parse
+        for number, line in enumerate(lines, before + 1):
+            if (record := parse(line, number)) is not None:
+                yield record, number
+
+    def _encoded(
+        self, records: Iterable[tuple[Parsed, int]], name: str, first: int
+    ) -> Iterator[list[tuple[Parsed, int]]]:
+        """Yield the encoded records as one list; those before a malformed line are handed over before its error is
+        raised. `first`: how many lines the files before this one had."""
+        encode, number = self.encode, 0
         parsed: list[tuple[Parsed, int]] = []
         try:
-            for line in lines:
-                number += 1
-                record = parse(line, number - first)
-                if record is not None:
-                    parsed.append((record if encode is None else encode(record, number - first), number))
+            for record, number in records:
+                parsed.append((record if encode is None else encode(record, number), first + number))
         except UsageError as error:
             raise UsageError(f"{source_name(name)}, {error.message}", error.hint) if first else error from None
         except LogctlError as error:
-            line_name = f"line {number - first} of {source_name(name)}"
+            line_name = f"line {number} of {source_name(name)}"
             error.message = f"{line_name} was not produced, because encoding it with a schema failed: {error.message}"
             raise InputStopped(error) from None
         finally:
             yield parsed
+
+
+def _warn_if_csv(line: bytes, separator: bytes | None, name: str) -> None:
+    """Warn if --key-separator splits a CSV file, or a first line with a quoted key."""
+    if separator not in (b",", b";", b"\t"):
+        return
+    if name.lower().endswith((".csv", ".tsv")) or (line.startswith(b'"') and b'"' + separator in line):
+        output.warn(
+            f"{source_name(name)} looks like CSV, but --key-separator keeps quotation marks and writes a header row as "
+            "a record; to read a table with a header row, give --csv --key-column NAME instead"
+        )
 
 
 def _without_last_blank(
@@ -165,7 +201,9 @@ def produce(session: Session, topic: str, options: ProduceOptions, source: Sourc
     producer.abandon()
     output.note(_summary(topic, producer.tally, options.acks))
     if isinstance(error, UsageError) and producer.tally.acknowledged:
-        raise PartialFailure("producing stopped at an invalid input line", [error.message], error.hint)
+        written = f"{counted(producer.tally.acknowledged, 'record')} before it, and none after it"
+        message = f"producing stopped at an invalid input line: {'sent' if options.acks == 0 else 'wrote'} {written}"
+        raise PartialFailure(message, [error.message], error.hint)
     if error is not None:
         raise error
     _raise_failures(producer.tally)
@@ -206,7 +244,7 @@ def feed(
     cluster: Cluster, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
 ) -> None:
     """Hand all records of the input to the producer; also those before an invalid line, whose error is raised."""
-    router = KeyRouter(cluster, producer, source.finds_keys, progress, lambda: interrupts.pending)
+    router = KeyRouter(cluster, producer, source.finds_keys, progress, lambda: interrupts.pending, source.choice)
     try:
         oldest_ms = _route(router, producer, source, interrupts, progress)
     except (UsageError, InputStopped):
@@ -260,7 +298,7 @@ def _route(
             oldest_ms = source.plain.timestamp if source.plain.timestamp >= 0 else None
         else:
             for (record, named), line in records:
-                router.add(record, line, source.partition if source.partition is not None else named)
+                router.add(record, line, source.partition, named)
                 if record.timestamp >= 0 and (oldest_ms is None or record.timestamp < oldest_ms):
                     oldest_ms = record.timestamp
         if not is_typed and progress.due():

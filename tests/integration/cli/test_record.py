@@ -93,12 +93,23 @@ def test_null_is_not_empty(logctl: Logctl, topic: str) -> None:
     assert logctl("record", "consume", topic, "--format", "%K %S;").out == "1 -1;-1 1;1 0;"
 
 
+def test_a_table_is_loaded_up_to_its_bad_row_and_its_export_loads_again(logctl: Logctl, topic: str) -> None:
+    done = logctl("record", "produce", topic, "--csv", "--key-column", "id", stdin='id;a\n007;"x\ny"\nbad\n8;z\n')
+    assert done.code == 4
+    assert "separated by semicolons" in done.err
+    assert "wrote 1 record before it, and none after it\n  line 4 has 1 cell" in done.err
+    export = logctl("record", "consume", topic, "-o", "csv").out
+    assert logctl("record", "produce", topic, "--csv", stdin=export).code == 0
+    assert logctl("record", "consume", topic, "--format", "%k %s\n").out == '007 {"id":"007","a":"x\\ny"}\n' * 2
+    assert "give --csv" in logctl("record", "produce", topic, "-K", ",", stdin='"a","b"\n').err
+
+
 def test_a_line_that_is_wrong_stops_the_input_and_what_came_before_is_sent(logctl: Logctl, topic: str) -> None:
     done = logctl("record", "produce", topic, "-K", ":", stdin="a:1\nb\nc:3\n")
     assert done.code == 4
     assert done.err == (
         f"1 record acknowledged in topic {topic} (partition 0: offsets 0 to 0)\n"
-        "error: producing stopped at an invalid input line\n"
+        "error: producing stopped at an invalid input line: wrote 1 record before it, and none after it\n"
         "  line 2 has no key: the separator ':' is missing\n"
     )
     assert logctl("record", "consume", topic).out == "1\n"
