@@ -50,12 +50,19 @@ def _settings(given: list[Given]) -> RecordSettings:
     return RecordSettings(_words(given, _MASKS), file, key_file, tuple(filter(None, folders.split(os.pathsep))))
 
 
-def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
-    """Return the partitioner that was given last, or the default. Raises UsageError."""
-    from logctl.client.producing.partitioner import DEFAULT_PARTITIONER, partitioner_named
+def configured_partitioner(target: ClusterTarget, connection_settings: ConnectionSettings) -> str | None:
+    """Return the partitioner that was given last, if any. Raises UsageError."""
+    from logctl.client.producing.partitioner import partitioner_named
 
     names = [given.value for given in _given(target, connection_settings) if given.name == "partitioner"]
-    return partitioner_named(expanded(names[-1], "partitioner")) if names else DEFAULT_PARTITIONER
+    return partitioner_named(expanded(names[-1], "partitioner")) if names else None
+
+
+def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
+    """Return the configured partitioner, or Java's. Raises UsageError."""
+    from logctl.client.producing.partitioner import DEFAULT_PARTITIONER
+
+    return configured_partitioner(target, connection_settings) or DEFAULT_PARTITIONER
 
 
 def listed_words(target: ClusterTarget, connection_settings: ConnectionSettings, name: str) -> tuple[str, ...]:

@@ -13,6 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import RecordCopy, copies_in
 from logctl.admin.copying.checks import known_settings
 from logctl.admin.copying.progress import remaining_copy
+from logctl.admin.copying.rewriting import record_rewriter
 from logctl.admin.copying.source import (
     batch_records,
     committed_reader,
@@ -23,7 +24,8 @@ from logctl.admin.copying.source import (
 )
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, with_noun
-from logctl.admin.records.key_placement import fitting_partitioners, newest_keys, partition_count, placement_warning
+from logctl.admin.records.key_placement import partition_count, partitioner_choice, topic_layout
+from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt
 from logctl.admin.records.record_view import find_registry
 from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
@@ -65,7 +67,8 @@ class _Sample:
             kept = [records[index] for index in matching]
             for offset, reason in doubts:
                 self.unexamined.add(copy["source"], number, offset, reason)
-            for record, place in zip(kept, destinations(copy, number, kept), strict=True):
+            rewrite = record_rewriter(copy, (copy["source"], number))
+            for record, place in zip(map(rewrite, kept), destinations(copy, number, kept), strict=True):
                 if place:
                     self._add(place[0], record)
                     if record.key:
@@ -89,6 +92,7 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         with source_session(session, copy["source_cluster"]) as source:
             sample = _Sample(source, copy)
             yield from _merged_keys(copy, sample, partition_count(source.cluster, copy["source"]))
+            yield from _misplaced_keys(session, source, copy, sample)
             if copy["source_cluster_id"] != session.cluster.cluster_id:
                 yield from _foreign_schemas(session, source, sample.schemas)
                 session.deadline.renew()
@@ -129,16 +133,8 @@ def _in_target(
     if is_compacting(values) and None in sample.last[name]:
         message = f"topic {name} is compacted, so the copy will stop at the first record without a key"
         yield warning("copies-refused", message, "--key '*' leaves such records out", topic=name)
-    if copy["targets"][name]["is_empty"]:
-        return
-    if is_compacting(values):
+    if is_compacting(values) and not copy["targets"][name]["is_empty"]:
         yield from _replaced_values(session, copy, name, sample)
-    session.cluster.refresh(session.deadline, [name])
-    if not copy["keeps_partitions"]:
-        if message := placement_warning(session.cluster, name, copy["partitioner"], "--partitioner "):
-            yield warning("keys-misplaced", message, topic=name)
-    elif not copy["to_origin"]:
-        yield from _other_placement(session, name, sample.source_keys())
 
 
 def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator[Consequence]:
@@ -146,7 +142,7 @@ def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator
     keys that fit no partitioner are a sign of that."""
     count = len({key for (key, _), numbers in sample.sources.items() if len(numbers) > 1})
     may_merge = not (sample.is_whole or copy["keeps_partitions"]) and len(copy["spans"]) > 1
-    if count or (may_merge and not fitting_partitioners(sample.source_keys(), partitions)):
+    if count or (may_merge and not KeyLayout(sample.source_keys(), partitions).fits_count(partitions)):
         amount = f"has {'at least ' * (not sample.is_whole)}{counted(count, 'key')}" if count else "may have keys"
         message = (
             f"topic {copy['source']} {amount} in several partitions, whose records meet in one target partition "
@@ -156,17 +152,23 @@ def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator
         yield warning("key-order-lost", message, advice, topic=copy["source"], keys=count or None)
 
 
-def _other_placement(session: Session, name: str, copied: set[tuple[bytes, int]]) -> Iterator[Consequence]:
-    """Warn if copies that keep their partition numbers would be separated from the target's records of their keys."""
-    if (count := partition_count(session.cluster, name)) < 2:
+def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample: _Sample) -> Iterator[Consequence]:
+    """Warn if copies may be separated from the other records of their keys."""
+    placement = Placement(copy["partitioner"], copy["keeps_partitions"])
+    if not sample.sources or (copy["to_origin"] and placement.keeps_partitions):
         return
-    held = newest_keys(session.cluster, name)
-    separated = (dict(copied).keys() & dict(held).keys()) - dict(copied & held).keys()
-    of_source, of_target = fitting_partitioners(copied, count), fitting_partitioners(held, count)
-    if separated or (of_source and of_target and {*of_source}.isdisjoint(of_target)):
-        message = f"topic {name} places keys in other partitions than the source, but the copies keep their partitions"
-        advice = f"the target's keys fit --partitioner {of_target[0]}" if of_target else ""
-        yield warning("keys-misplaced", message, advice, topic=name)
+    choice = partitioner_choice(session, copy["given"].get("partitioner"))
+    if placement.keeps_partitions:
+        of_source = KeyLayout(sample.source_keys(), partition_count(source.cluster, copy["source"]))
+    else:
+        of_source = topic_layout(source.cluster, copy["source"])
+    for name, target in copy["targets"].items():
+        count = target["partitions"]
+        held = KeyLayout((), count) if target["is_empty"] else topic_layout(session.cluster, name, count)
+        if message := placement_doubt(name, placement, choice, held, of_source, "--partitioner "):
+            yield warning("keys-misplaced", message, topic=name)
+    session.deadline.renew()
+    source.deadline.renew()
 
 
 def _default_retention_ms(session: Session) -> int:

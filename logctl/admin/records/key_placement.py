@@ -1,31 +1,31 @@
-"""Where the keys of a topic lie: which partitioner a sample fits, and which partitions hold given keys."""
+"""Where the keys of a topic lie: samples for the rule of `placement_rule.py`, and which partitions hold given keys."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from itertools import islice
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
+from logctl.admin.contexts.record_settings import configured_partitioner
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.placement_rule import KeyLayout, Placement, choose_placement, placement_doubt
+from logctl.admin.records.placement_rule import PartitionerChoice as PartitionerChoice
 from logctl.client.admin.configs import topic_configs
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
-from logctl.client.producing.partitioner import KEY_HASHES, key_hashes
+from logctl.client.producing.partitioner import KEY_HASHES, partitioner_named
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, Cancelled, LogctlError
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 NAMED_MAX: Final = 10
 """A message names at most so many keys or partitions."""
 _SAMPLED_PARTITIONS: Final = 8
 _SAMPLED_OFFSETS: Final = 25
 _SAMPLE_S: Final = 2.0
-_FITTING_SHARE: Final = 0.9
-_CHANCE_ODDS: Final = 100
-"""A partitioner is named only if a fit by chance is less likely than one in so many."""
-
-KeySample = Collection[tuple[bytes, int]]
-"""Keys, each with a partition that holds the key."""
 
 
 def held_ranges(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, Range]:
@@ -113,14 +113,46 @@ def _consumer(
     return consumer
 
 
-def placement_warning(cluster: Cluster, topic: str, partitioner: str, option: str) -> str:
-    """Return a warning if the topic's newest keys lie elsewhere than the partitioner puts them, and otherwise ''.
+def partitioner_choice(session: Session, name: str | None) -> PartitionerChoice:
+    """Return what --partitioner and the property `partitioner` choose. Raises UsageError."""
+    if name is not None:
+        return PartitionerChoice(partitioner_named(name))
+    return PartitionerChoice(None, configured_partitioner(session.target, session.connection_settings))
 
-    A topic that cannot be read in two seconds, or by this user, gives no warning. `option`: the words before the name
-    of a partitioner that choose it."""
-    count = partition_count(cluster, topic)
-    sample = newest_keys(cluster, topic) if count > 1 else set()
-    return judged_placement(topic, sample, count, partitioner, option)
+
+def topic_layout(cluster: Cluster, topic: str, count: int | None = None) -> KeyLayout:
+    """Return where the topic's newest keys lie. A topic that cannot be read in two seconds, or by this user, has an
+    empty sample."""
+    sample = newest_keys(cluster, topic)  # also reads the topic's metadata
+    return KeyLayout(sample, count or partition_count(cluster, topic) or 1)
+
+
+def copy_placement(
+    session: Session, source: Session, topic: str | None, counts: Mapping[str, int], name: str | None
+) -> Placement:
+    """Return how a copy of `topic` places keys. `counts`: the partitions of each target. `topic` is None for dead
+    letters, which keep the partitions that their headers name. Raises UsageError."""
+    choice = partitioner_choice(session, name)
+    if (chosen := choice.named or choice.configured) and chosen not in KEY_HASHES:
+        hint = "choose a hash with --partitioner"
+        raise UsageError(f"the partitioner {chosen} would not keep the order of a key", hint)
+    if choice.named:
+        return Placement(choice.named)
+    of_source = None if topic is None else topic_layout(source.cluster, topic)
+    target = KeyLayout((), 1)
+    for target_name, count in counts.items():
+        if (target := topic_layout(session.cluster, target_name, count)).evident:
+            break
+    session.deadline.renew()
+    source.deadline.renew()
+    placement = choose_placement(choice, target, of_source)
+    return placement._replace(keeps_partitions=True) if topic is None else placement
+
+
+def placement_warning(cluster: Cluster, topic: str, partitioner: str, option: str) -> str:
+    """Return a warning if the topic's newest keys lie elsewhere than a fixed partitioner puts them, or else ''."""
+    choice, target = PartitionerChoice(partitioner), topic_layout(cluster, topic)
+    return placement_doubt(topic, Placement(partitioner), choice, target, None, option)
 
 
 def newest_keys(cluster: Cluster, topic: str) -> set[tuple[bytes, int]]:
@@ -148,36 +180,3 @@ def newest_keys(cluster: Cluster, topic: str) -> set[tuple[bytes, int]]:
     except LogctlError:
         pass  # the write does not depend on the sample
     return sample
-
-
-def judged_placement(topic: str, sample: KeySample, count: int, partitioner: str, option: str) -> str:
-    """Return the warning for a sample of a topic with `count` partitions; '' if every key is in its place."""
-    misplaced = _misplaced(sample, count, partitioner)
-    if not misplaced:
-        return ""
-    fault = (
-        f"topic {topic} has {len(misplaced):,} of {counted(len(sample), 'sampled key')} in other partitions than the "
-        f"partitioner {partitioner} chooses, so a key's new records may be separated from its old records"
-    )
-    if count ** len(sample) < _CHANCE_ODDS:
-        return f"{fault}; the topic has too few keys to tell its partitioner"
-    errors = {name: len(_misplaced(sample, count, name)) for name in KEY_HASHES}
-    best = min(errors, key=errors.__getitem__)
-    if best != partitioner and errors[best] <= len(sample) * (1 - _FITTING_SHARE):
-        return f"{fault}; the keys fit {best} ({KEY_HASHES[best].clients}): use {option}{best}"
-    hashed = list(zip(key_hashes([key for key, _ in misplaced], partitioner), misplaced, strict=True))
-    for earlier in range(count - 1, 1, -1):
-        fits = all((number or 0) % earlier == partition for number, (_, partition) in hashed)
-        if fits and earlier ** len(hashed) >= _CHANCE_ODDS:
-            return f"{fault}; those keys fit {earlier} partitions, so partitions were probably added since"
-    return f"{fault}; no single known partitioner fits all keys"
-
-
-def fitting_partitioners(sample: KeySample, count: int) -> list[str]:
-    """Return the partitioners that put every key of the sample where the key lies."""
-    return [name for name in KEY_HASHES if not _misplaced(sample, count, name)]
-
-
-def _misplaced(sample: KeySample, count: int, partitioner: str) -> list[tuple[bytes, int]]:
-    hashes = key_hashes([key for key, _ in sample], partitioner)
-    return [entry for entry, number in zip(sample, hashes, strict=True) if (number or 0) % count != entry[1]]

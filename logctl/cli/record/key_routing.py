@@ -1,4 +1,8 @@
-"""The partitions of the records of `record produce`: a warning about misplaced keys, and tombstones that find theirs.
+"""The partitions of the records of `record produce`: the rule that places keys, and tombstones that find theirs.
+
+Whether lines keep the partitions that they carry depends on the input's keys. So the first such lines are held back as
+a sample, until the input pauses or ends or the sample is full. A line with a partition and a timestamp counts as
+exported. Other lines keep their partitions, unless --partitioner is given or their keys show another topic's hash.
 
 Finding a key takes a read of the whole topic. So a tombstone is held back, with the records behind it to keep their
 order, until the input pauses or ends, and one read serves all held tombstones. A tombstone with a given
@@ -15,6 +19,13 @@ from typing import Final
 from logctl.admin.listings.wording import counted
 from logctl.admin.records import key_placement
 from logctl.admin.records.key_placement import NAMED_MAX
+from logctl.admin.records.placement_rule import (
+    KeyLayout,
+    PartitionerChoice,
+    Placement,
+    choose_placement,
+    placement_doubt,
+)
 from logctl.admin.records.text import LineRun
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
@@ -27,6 +38,12 @@ from logctl.wire.records import NewRecord
 
 _HELD_BYTES: Final = 128 << 20
 _RECORD_OVERHEAD_BYTES: Final = 200
+_SAMPLE_BYTES: Final = 16 << 20
+_SAMPLE_S: Final = 3.0
+"""An input that never pauses is sampled for at most this time."""
+_TRACKED_KEYS: Final = 200_000
+"""So many keys are checked for lines from several partitions."""
+_NO_CHOICE: Final = PartitionerChoice()
 
 
 class KeyRouter:
@@ -40,7 +57,11 @@ class KeyRouter:
         finds_keys: bool | None,
         progress: output.Progress,
         is_interrupted: Callable[[], bool],
+        choice: PartitionerChoice = _NO_CHOICE,
     ) -> None:
+        self._choice = choice
+        if chosen := choice.named or choice.configured:
+            producer.use_partitioner(chosen)
         self._cluster = cluster
         self._producer = producer
         self._finds_keys = finds_keys
@@ -48,7 +69,16 @@ class KeyRouter:
         self._is_interrupted = is_interrupted
         self._held: list[tuple[NewRecord, int, int | None]] = []
         self._held_bytes = 0
-        self._is_sampled = False
+        self._sample: list[tuple[NewRecord, int, int | None]] = []
+        self._sample_bytes = 0
+        self._sample_time = Deadline(_SAMPLE_S)
+        self._keeps_partitions: bool | None = None
+        """None until the lines that carry partitions have been sampled."""
+        self._has_partitioner = False
+        self._moved = 0
+        self._first_partitions: dict[int, int] = {}
+        """Python's hash of a key -> the partition in the key's first line."""
+        self._merged: set[int] = set()
         self._has_values = False
         """Whether the partitioner has placed a value of this input."""
         self._ranges: dict[TopicPartition, Range] = {}
@@ -60,7 +90,15 @@ class KeyRouter:
 
     @property
     def is_holding(self) -> bool:
-        return bool(self._held)
+        return bool(self._held or self._sample)
+
+    @cached_property
+    def _target(self) -> KeyLayout:
+        producer = self._producer
+        if (count := key_placement.partition_count(self._cluster, producer.topic)) < 2:
+            return KeyLayout((), 1)
+        producer.flush()  # a request that times out would close the connection of a batch on its way
+        return key_placement.topic_layout(self._cluster, producer.topic, count)
 
     @cached_property
     def _searches(self) -> bool:
@@ -79,33 +117,94 @@ class KeyRouter:
             return
         if partition is None and any(records.keys):
             self._has_values = True
-            self._check_placement()
+            self._choose_partitioner()
         self._producer.add_run(records, first_line, partition)
 
-    def add(self, record: NewRecord, line: int, partition: int | None) -> None:
+    def add(self, record: NewRecord, line: int, partition: int | None, carried: int | None = None) -> None:
+        """Take a record. `partition` is that of --partition, and `carried` that of the record's line."""
+        if partition is not None or (carried is None and not self._sample):
+            self._pass_on(record, line, partition)
+        elif self._keeps_partitions is not None:
+            self._pass_on(record, line, self._loaded_partition(record, carried))
+        else:
+            if not self._sample:
+                self._sample_time.renew()
+            self._sample.append((record, line, carried))
+            self._sample_bytes += record_bytes(record) + _RECORD_OVERHEAD_BYTES
+            if self._sample_bytes >= _SAMPLE_BYTES or self._sample_time.expired:
+                self._release_sample()
+
+    def _release_sample(self) -> None:
+        """Decide whether lines keep their partitions, and hand over the sampled records."""
+        sample, self._sample = self._sample, []
+        carrying = [(record, number) for record, _, number in sample if number is not None]
+        if not carrying:
+            return
+        keys = {(record.key, number) for record, number in carrying if record.key is not None}
+        source = KeyLayout(keys, None, max(number for _, number in carrying))
+        placement = choose_placement(self._choice, self._target, source)
+        if not (self._choice.named or source.evident or any(record.timestamp >= 0 for record, _ in carrying)):
+            placement = placement._replace(keeps_partitions=True)
+            if self._target.evident:
+                self._warn_of(placement, source)
+        else:
+            self._warn_of(placement, source)
+        self._keeps_partitions = placement.keeps_partitions
+        if not self._has_partitioner:
+            self._has_partitioner = True
+            self._producer.use_partitioner(placement.partitioner)
+        for record, line, carried in sample:
+            self._pass_on(record, line, self._loaded_partition(record, carried))
+
+    def _loaded_partition(self, record: NewRecord, carried: int | None) -> int | None:
+        """Return the partition of a line. An exported line whose partition the topic lacks is always moved."""
+        count = self._target.count or 1
+        if carried is None or (self._keeps_partitions and (carried < count or record.timestamp < 0)):
+            return carried
+        if record.key is None:
+            number = carried % count
+        else:
+            number, firsts, key = self._producer.partition_of(record.key), self._first_partitions, hash(record.key)
+            if len(firsts) < _TRACKED_KEYS:
+                firsts.setdefault(key, carried)
+            if firsts.get(key, carried) != carried:
+                self._merged.add(key)
+        self._moved += number != carried
+        return number
+
+    def _pass_on(self, record: NewRecord, line: int, partition: int | None) -> None:
         is_searched = record.key is not None and record.value is None and self._searches
         if partition is None and record.key is not None and not is_searched:
             self._has_values = True
-            self._check_placement()
+            self._choose_partitioner()
         if not (is_searched or self._held):
             self._producer.add(record, line, partition)
             return
         self._held.append((record, line, partition))
         self._held_bytes += record_bytes(record) + _RECORD_OVERHEAD_BYTES
         if self._held_bytes >= _HELD_BYTES:
-            self.release()
+            self._release_tombstones()
 
-    def _check_placement(self) -> None:
-        if self._is_sampled:
-            return
-        self._is_sampled, producer = True, self._producer
-        producer.flush()  # a request that times out would close the connection of a batch on its way
-        partitioner = producer.options.partitioner
-        if warning := key_placement.placement_warning(self._cluster, producer.topic, partitioner, "--partitioner "):
+    def _choose_partitioner(self) -> None:
+        """Choose the hash for keys without a partition, once."""
+        if not self._has_partitioner:
+            self._has_partitioner = True
+            placement = choose_placement(self._choice, self._target)
+            self._producer.use_partitioner(placement.partitioner)
+            self._warn_of(placement, None)
+
+    def _warn_of(self, placement: Placement, source: KeyLayout | None) -> None:
+        topic = self._producer.topic
+        if warning := placement_doubt(topic, placement, self._choice, self._target, source, "--partitioner "):
             self._progress.clear()
             output.warn(warning)
 
     def release(self) -> None:
+        """Hand over all records that are held back."""
+        self._release_sample()
+        self._release_tombstones()
+
+    def _release_tombstones(self) -> None:
         """Search the keys of the held tombstones, and hand over all held records."""
         held, self._held, self._held_bytes = self._held, [], 0
         if not held:
@@ -148,7 +247,7 @@ class KeyRouter:
             return key_placement.partitions_with_keys(self._cluster, self._ranges, keys, deadline, self._show_progress)
         except LogctlError as error:
             if isinstance(error, AccessDenied):
-                self._searches, self._is_sampled = False, True
+                self._searches, self._has_partitioner = False, True
             elif places_keys:
                 raise
             self._progress.clear()
@@ -169,11 +268,26 @@ class KeyRouter:
             self._missing_count += 1
             self._missing += [key] if len(self._missing) < NAMED_MAX else []
         if not numbers or self._has_values:
+            self._choose_partitioner()
             numbers = numbers | {self._producer.partition_of(key)}
         return sorted(numbers)
 
+    def _report_moves(self) -> None:
+        topic, name = self._producer.topic, self._producer.options.partitioner
+        if self._moved and not self._choice.named:
+            output.warn(
+                f"{counted(self._moved, 'record')} did not keep the input's partition, because topic {topic} has other "
+                f"partitions or another partitioner than the source; the partitioner {name} placed the keys"
+            )
+        if self._merged:
+            output.warn(
+                f"the input has {counted(len(self._merged), 'key')} in several partitions, whose records now share one "
+                "partition in the order of the lines: an older value can have become a key's last value"
+            )
+
     def report(self, key_text: Callable[[bytes], str]) -> None:
         """Say where the tombstones went, which keys the topic did not hold, and which values got no tombstone."""
+        self._report_moves()
         if self._placed:
             counts = [f"{count:,} to partition {number}" for number, count in sorted(self._placed.items())]
             more = f", and the others to {counted(len(counts) - NAMED_MAX, 'more partition')}"

@@ -180,6 +180,10 @@ class Producer(BatchSender[Batch]):
     def options(self) -> ProduceOptions:
         return self._options
 
+    def use_partitioner(self, name: str) -> None:
+        """Place the keys of further records by this partitioner."""
+        self._options = self._options._replace(partitioner=name)
+
     def partition_of(self, key: bytes) -> int:
         """Return the partition that the partitioner gives a key."""
         return partition_for(key, len(self._lanes), self._options.partitioner)

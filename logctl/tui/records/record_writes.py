@@ -8,11 +8,11 @@ from typing import Final
 from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.contexts.record_settings import partitioner_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import PayloadDecoder
+from logctl.admin.records.key_placement import partitioner_choice
 from logctl.admin.records.single_write import check_target, place_record, write_record
 from logctl.admin.runner import ChangeRun, Confirmation, refuse
 from logctl.tui.records.record_address import RecordAddress
@@ -24,7 +24,8 @@ _TOMBSTONE: Final = "the value is null: in a compacted topic this tombstone dele
 
 class WriteRun(ChangeRun):
     """`subject` names the record in the preview. `written` is called in the job's thread after the acknowledgement.
-    `notes`: further lines of the preview. `shown_as`: decodes the record for the preview."""
+    `notes`: further lines of the preview. `shown_as`: decodes the record for the preview. `source_topic`: where a
+    copied record comes from."""
 
     def __init__(
         self,
@@ -35,12 +36,13 @@ class WriteRun(ChangeRun):
         written: Callable[[], None],
         notes: Sequence[str] = (),
         shown_as: Callable[[Record], Record] = lambda record: record,
+        source_topic: str | None = None,
     ) -> None:
         session.cluster.refresh(session.deadline)
         sentence = f"write {subject} to topic {target.topic}"
-        partitioner = partitioner_of(session.target, session.connection_settings)
-        self._partitions, warning = place_record(
-            session.cluster, record, target.topic, target.partition, partitioner, session.deadline
+        choice = partitioner_choice(session, None)
+        self._partitions, warning, self.partitioner = place_record(
+            session.cluster, record, target.topic, target.partition, choice, session.deadline, source_topic
         )
         numbers = [str(number) for number in self._partitions if number is not None]
         sentence += f", partition{'s' * (len(numbers) > 1)} {', '.join(numbers)}" if numbers else ""

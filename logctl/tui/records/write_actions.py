@@ -6,11 +6,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
-from logctl.admin.contexts.record_settings import partitioner_of
 from logctl.admin.records.browse import BrowsedRecord, Record
 from logctl.admin.records.drafts import JSON, SCHEMA, TEXT
 from logctl.admin.records.json_layout import OPENING
-from logctl.client.producing.partitioner import partitioner_named
 from logctl.common.errors import Declined, UsageError
 from logctl.tui.dialogs.ask_screen import AskScreen
 from logctl.tui.records.editor_screen import EditorScreen
@@ -101,12 +99,11 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
     def start(target: RecordAddress) -> None:
         def make(session: Session) -> WriteRun:
             record = browsing.read_again(session, source).record
+            written = _when_written(app, browsing, target)
+            run = WriteRun(session, record, target, subject, written, (), browsing.format.decoded, browsing.topic)
             if not browsing.masks:  # with masks, a pipeline could write *** as data
-                partitioner = partitioner_named(partitioner_of(session.target, session.connection_settings))
-                app.call_from_thread(show_command, partitioner)
-            return WriteRun(
-                session, record, target, subject, _when_written(app, browsing, target), (), browsing.format.decoded
-            )
+                app.call_from_thread(show_command, run.partitioner)
+            return run
 
         def show_command(partitioner: str) -> None:
             job.command = app.shell_command(*copy_commands(browsing, source, target, partitioner))

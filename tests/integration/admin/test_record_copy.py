@@ -200,7 +200,7 @@ def test_dead_letters_go_only_to_usable_origins(site):
     others = [letter(b"9", "__connect.errors.", name) for name in ("__consumer_offsets", "missing", "\x1b[2J", source)]
     write(site.address, source, [*others, *usable, Stored(0, None, b"9"), letter(None, "__dlq.errors.", first)])
     assert f"to topic {first}: 3 records" in site.preview(f"{source} --to-origin")["summary"]
-    [remains] = site(f"record copy {source} --to-origin -y -o json", 4).json["remaining"]
+    [remains] = site(f"record copy {source} --to-origin --keep-bookkeeping -y -o json", 4).json["remaining"]
     assert remains["fields"]["records"] == 6
     copies = site.read(first) + site.read(second)
     assert [record[1:4] for record in copies] == [record[1:4] for record in usable]
@@ -340,7 +340,8 @@ def test_a_failed_copy_continues_on_a_cluster_with_a_shared_journal(site, tmp_pa
 
 def run_hint(done, code=0):
     """Run the first command of the hint, with no cluster in the environment."""
-    words = shlex.split(re.search(r"`logctl (record copy .*?)`", done.err)[1])
+    said = re.sub(r"(?m)^warning: .*\n(  .*\n)*", "", done.err)  # a group's warning has a command of its own
+    words = shlex.split(re.search(r"`logctl (record copy .*?)`", said)[1])
     assert "-b" in words
     followed = run_command(*words, "-y", env=dict(os.environ))
     assert followed.code == code, followed.err
@@ -378,12 +379,12 @@ def test_the_preview_warns_of_keys_that_meet_from_several_partitions(site, monke
     assert "key-order-lost" not in site.consequences(f"{even} {target}")
 
 
-def test_equal_partition_counts_with_another_partitioner_get_a_warning(site):
+def test_equal_partition_counts_follow_the_targets_partitioner_or_get_a_warning(site):
     source, alike = site.topic(placed(crc32, 3), 3), site.topic(placed(crc32, 3), 3)
     java = site.topic(placed(lambda key: murmur2(key) & 0x7FFFFFFF, 3, b"other"), 3)
-    for target in (java, site.topic(placed(len, 3), 3)):
-        assert "keys-misplaced" in site.consequences(f"{source} {target}")
-    for words in (alike, f"{java} --partitioner murmur2"):
+    assert "keys-misplaced" in site.consequences(f"{source} {site.topic(placed(len, 3), 3)}")
+    assert "keys-misplaced" in site.consequences(f"{source} {java} --partitioner crc32")
+    for words in (alike, java, f"{java} --partitioner murmur2"):
         assert "keys-misplaced" not in site.consequences(f"{source} {words}")
 
 

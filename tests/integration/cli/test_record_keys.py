@@ -12,6 +12,7 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.fixtures.cli import Logctl, lines, make_topic
 
+from logctl.admin.records.placement_rule import PartitionerChoice
 from logctl.admin.records.single_write import place_record
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
@@ -41,7 +42,7 @@ def test_the_partitioner_of_librdkafka_is_named_and_followed(
     make_topic(logctl, name, "--partitions", "7")
     write(bootstrap, name, KEYS, partitioner=theirs)
     before, records = places(logctl, name), lines(f"{key}=x" for key in KEYS)
-    for choice in (("--partitioner", ours), ("-X", f"partitioner={theirs}")):
+    for choice in ((), ("--partitioner", ours), ("-X", f"partitioner={theirs}")):
         done = logctl("record", "produce", name, "-K", "=", *choice, stdin=records)
         assert (done.code, "warning" in done.err) == (0, False), done.err
     assert places(logctl, name) == before
@@ -70,6 +71,17 @@ def test_tombstones_reach_every_partition_that_holds_the_key(
     assert "to partition 6" in done.err
 
 
+def test_a_single_record_follows_the_target_or_else_its_source(logctl: Logctl, name: str, bootstrap: str) -> None:
+    for topic in (name, f"{name}-empty"):
+        make_topic(logctl, topic, "--partitions", "7")
+    write(bootstrap, name, KEYS)
+    record = Record(0, 0, b"user1", b"v", ())
+    with Client(parse_addresses(bootstrap)) as client:
+        for topic, source in ((name, None), (f"{name}-empty", name)):
+            placed = place_record(Cluster(client), record, topic, None, PartitionerChoice(), Deadline(30), source)
+            assert ({f"user1 {placed.partitions[0]}"}, placed.warning) == (places(logctl, name, "--key", "user1"), "")
+
+
 def test_a_given_partition_is_obeyed_and_the_other_partitions_of_a_key_are_named(
     logctl: Logctl, name: str, bootstrap: str
 ) -> None:
@@ -85,7 +97,9 @@ def test_a_given_partition_is_obeyed_and_the_other_partitions_of_a_key_are_named
         assert "warning" not in logctl(*produce, "--json", stdin=typed).err
     assert "warning" not in logctl(*produce, "--tombstones", "-p", "0", "--no-find-keys", stdin="b\n").err
     with Client(parse_addresses(bootstrap)) as client:
-        placement = place_record(Cluster(client), Record(0, 0, b"b", None, ()), name, 0, "murmur2", Deadline(30))
+        placement = place_record(
+            Cluster(client), Record(0, 0, b"b", None, ()), name, 0, PartitionerChoice(), Deadline(30)
+        )
     assert (placement.partitions, "'b' in partition 2" in placement.warning) == ((0,), True)
 
 

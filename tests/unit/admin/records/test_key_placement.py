@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.records.key_placement import judged_placement
+from logctl.admin.records.placement_rule import (
+    KeyLayout,
+    PartitionerChoice,
+    Placement,
+    choose_placement,
+    placement_doubt,
+)
 from logctl.client.producing.partitioner import KEY_HASHES, key_hashes, partition_for, partitioner_named
 from logctl.common.errors import UsageError
 
@@ -13,6 +19,22 @@ KEYS = [b"user%d" % number for number in range(30)]
 
 def sample(partitioner: str, count: int, keys: list[bytes] = KEYS) -> set[tuple[bytes, int]]:
     return {(key, partition_for(key, count, partitioner)) for key in keys}
+
+
+def doubt(keys: set[tuple[bytes, int]], chosen: str) -> str:
+    return placement_doubt(
+        "t", Placement(chosen), PartitionerChoice(chosen), KeyLayout(keys, 6), None, "--partitioner "
+    )
+
+
+@pytest.mark.parametrize("writer", ["murmur2", "crc32", "fnv1a"])
+@pytest.mark.parametrize("is_stated", [True, False])
+def test_an_empty_target_gets_the_hash_of_the_source(writer: str, is_stated: bool) -> None:
+    for before in range(2, 9):
+        source = KeyLayout(sample(writer, before), before if is_stated else None)
+        for after in range(2, 9):
+            placement = choose_placement(PartitionerChoice(), KeyLayout((), after), source)
+            assert placement == (writer, before == after), (before, after)
 
 
 def test_the_legacy_hash_is_that_of_kafkajs() -> None:
@@ -30,7 +52,7 @@ def test_the_variants_of_fnv1a_differ_in_the_sign_bit() -> None:
 @pytest.mark.parametrize("writer", KEY_HASHES)
 def test_the_partitioner_that_wrote_the_keys_is_named(writer: str) -> None:
     for chosen in KEY_HASHES:
-        warning = judged_placement("t", sample(writer, 6), 6, chosen, "--partitioner ")
+        warning = doubt(sample(writer, 6), chosen)
         assert warning.endswith(f"--partitioner {writer}") if chosen != writer else not warning
 
 
@@ -43,7 +65,7 @@ def test_the_partitioner_that_wrote_the_keys_is_named(writer: str) -> None:
     ],
 )
 def test_no_partitioner_is_named_without_evidence(keys: set[tuple[bytes, int]], explanation: str) -> None:
-    warning = judged_placement("t", keys, 6, "murmur2", "--partitioner ")
+    warning = doubt(keys, "murmur2")
     assert explanation in warning
     assert "--partitioner" not in warning
 
