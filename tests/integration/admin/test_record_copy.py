@@ -340,7 +340,7 @@ def test_a_failed_copy_continues_on_a_cluster_with_a_shared_journal(site, tmp_pa
 
 def run_hint(done, code=0):
     """Run the first command of the hint, with no cluster in the environment."""
-    said = re.sub(r"(?m)^warning: .*\n(  .*\n)*", "", done.err)  # a group's warning has a command of its own
+    said = re.sub(r".*also moves past.*", "", done.err)  # a group's warning has a command of its own
     words = shlex.split(re.search(r"`logctl (record copy .*?)`", said)[1])
     assert "-b" in words
     followed = run_command(*words, "-y", env=dict(os.environ))
