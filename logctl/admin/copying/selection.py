@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
-from logctl.admin.copying.origins import origin_of
+from logctl.admin.copying.origins import MissingParts, origin_of
 from logctl.admin.copying.source import batch_records, committed_reader, examined
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.client.admin.offsets import fetch_offsets
@@ -20,20 +20,24 @@ from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.records.selection import RecordSelection
+    from logctl.wire.records import Record
 
 _MOST_ORIGINS: Final = 1000
 
 
 class CopySelection:
     """`spans`: partition, first offset and end. After `scan`, `count` has the selected records, `origins` the dead
-    letters by topic, and `unrouted` the other dead letters by reason. `unexamined`: the first record that the filters
-    cannot examine, in words."""
+    letters by topic, and `unrouted` the other dead letters by reason. `misses` has the records within the spans
+    that the filters leave out, by partition. `unexamined`: the first record that the filters cannot examine, in
+    words."""
 
     def __init__(self, source: Session, topic: str, options: ConsumeOptions, group: str | None) -> None:
-        self._source, self._topic = source, topic
+        self._source, self.topic = source, topic
         self.count: int | None = None
         self.unexamined = ""
         self.origins, self.unrouted = Counter[str](), Counter[str]()
+        self.misses = Counter[int]()
+        self.missing = MissingParts()
         self._examples: dict[str, str] = {}
         committed = self._offsets_of(group) if group else {}
         reader = BatchReader(source.cluster, [topic], options)
@@ -73,32 +77,44 @@ class CopySelection:
         """Count the selected records, and end the spans behind the first `at_most` of them."""
         self.count, read = 0, 0
         reached = {number: first for number, first, _ in self.spans}
+        missed_before_reached = Counter[int]()
         with self._source.front_end.progress() as show:
-            for number, records in batch_records(committed_reader(self._source, self._topic, self.spans)):
+            for number, records in batch_records(committed_reader(self._source, self.topic, self.spans)):
                 read += len(records)
-                show(f"read {counted(read, 'record')} of topic {self._topic} for the preview")
-                matching, doubts = examined(selection, self._topic, records)
+                show(f"read {counted(read, 'record')} of topic {self.topic} for the preview")
+                matching, doubts = examined(selection, self.topic, records)
                 kept = [records[index] for index in matching[: None if at_most is None else at_most - self.count]]
                 self.count += len(kept)
-                for offset, reason in doubts[:1]:
-                    if self.count != at_most or offset < kept[-1].offset:
-                        self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
-                        reached[number] = doubts[-1][0] + 1  # so that the copy counts these records
-                for record in kept if finds_origins else ():
-                    origin = origin_of(record)
-                    counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
-                    counts[name] += 1
-                    self._examples.setdefault(name, f"partition {number}, offset {record.offset}")
-                if len(self.origins) > _MOST_ORIGINS:
-                    message = f"the headers in topic {self._topic} name more than {_MOST_ORIGINS:,} origins"
-                    raise Declined(message, "select fewer dead letters, for example with --header")
-                if kept:
-                    last = kept[-1].offset + 1
-                    reached[number] = last if self.count == at_most else max(last, reached[number])
-                if self.count == at_most:
+                is_full = self.count == at_most
+                passed_doubts = [doubt for doubt in doubts if not is_full or doubt[0] < kept[-1].offset]
+                for offset, reason in passed_doubts[:1]:
+                    self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
+                if finds_origins:
+                    self._count_origins(number, kept)
+                # The spans include the unexamined records, so that the copy counts them.
+                taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts}
+                if taken:
+                    reached[number] = max(taken) + 1
+                    before_end = sum(record.offset < reached[number] for record in records)
+                    missed_before_reached[number] = self.misses[number] + before_end - len(taken)
+                self.misses[number] += len(records) - len(taken)
+                if is_full:
                     self.spans = [[partition, first, reached[partition]] for partition, first, _ in self.spans]
+                    self.misses = missed_before_reached
                     break
         self._source.deadline.renew()
+
+    def _count_origins(self, partition: int, records: Iterable[Record]) -> None:
+        """Count the dead letters by their origins. Raises Declined for very many origins."""
+        for record in records:
+            self.missing.add(record)
+            origin = origin_of(record)
+            counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
+            counts[name] += 1
+            self._examples.setdefault(name, f"partition {partition}, offset {record.offset}")
+        if len(self.origins) > _MOST_ORIGINS:
+            message = f"the headers in topic {self.topic} name more than {_MOST_ORIGINS:,} origins"
+            raise Declined(message, "select fewer dead letters, for example with --header")
 
     def leave_out(self, obstacles: dict[str, str]) -> None:
         """Count the dead letters of these origins as unrouted. `obstacles`: the reason by origin."""

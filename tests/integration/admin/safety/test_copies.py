@@ -1,0 +1,102 @@
+"""A copy loses no record: at a refusal, at a limit, after an interruption, and behind a group's filter."""
+
+import re
+from itertools import count
+
+import pytest
+from support.shared.record_copies import Stored, numbered, read, write
+
+from logctl.admin.copying import run
+
+pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
+
+COPY = "record copy @ @-out"
+
+
+@pytest.fixture
+def fill(logctl):
+    """Create the target, and return a function that writes records to the source."""
+    logctl("topic create @-out --partitions 2")
+    return lambda records: write(logctl.bootstrap, logctl.topic, records)
+
+
+@pytest.fixture
+def copied(logctl):
+    return lambda: sorted(int(record.value) for record in read(logctl.bootstrap, f"{logctl.topic}-out"))
+
+
+@pytest.fixture
+def interrupt(logctl, fill, monkeypatch):
+    """Return a function that runs a copy of two partitions, with Ctrl-C before its second commit."""
+    fill(numbered(20, 2))
+    store, calls = run._CopyRun._store, count(1)
+
+    def interrupted_store(*given):
+        if next(calls) == 2:
+            raise KeyboardInterrupt
+        store(*given)
+
+    monkeypatch.setattr(run, "_COMMIT_S", 0)
+    monkeypatch.setattr(run._CopyRun, "_store", interrupted_store)
+    return lambda line: logctl(line, 130)
+
+
+def hinted(result):
+    return re.search(r"run `logctl (.*?)`", result.err)[1]
+
+
+@pytest.mark.parametrize("flag", ["", "--allow-repeats"])
+def test_a_copy_continues_at_a_refused_record(logctl, fill, copied, flag):
+    fill([Stored(0, None if row == 5 else b"k%d" % row, b"%d" % row) for row in range(10)])
+    logctl("config set --topic @-out cleanup.policy=compact -y")
+    logctl(f"{COPY} {flag} -y", 1)
+    logctl("config set --topic @-out cleanup.policy=delete -y")
+    logctl(f"{COPY} {flag} -y")
+    assert set(copied()) == set(range(10))
+
+
+def test_a_limited_copy_has_its_last_record_and_its_group_no_more(logctl, fill, copied):
+    fill(numbered(10))
+    logctl(f"{COPY} -n 4 --group @ -y")
+    assert (copied(), logctl.offsets()[0]) == ([0, 1, 2, 3], 4)
+
+
+def test_a_repeated_command_finishes_an_interrupted_copy_once(logctl, interrupt, copied):
+    interrupt(f"{COPY} -y")
+    assert 0 < len(copied()) < 20
+    logctl(f"{COPY} -y")
+    assert copied() == list(range(20))
+
+
+def test_a_resume_refuses_a_target_that_the_copy_created_and_that_was_created_again(logctl, interrupt):
+    interrupt("record copy @ @-new --create -y")
+    plan_id = logctl.plan_id
+    logctl("topic delete @-new -y")
+    logctl("topic create @-new --partitions 2")
+    assert "was deleted after the copy was planned" in logctl(f"audit resume {plan_id} -y", 9).err
+
+
+def test_records_that_are_deleted_during_a_copy_are_reported(logctl, interrupt):
+    interrupt(f"{COPY} -y")
+    logctl("topic trim @ --to-latest -y")
+    assert [entry["kind"] for entry in logctl(f"{COPY} -y -o json", 4).json["remaining"]] == ["records-not-copied"]
+
+
+@pytest.mark.parametrize(
+    ("filters", "passed"), [("--key key-3", 18), ("--key key-3 -n 2", 12), ("--key key-3 --invert", 2)]
+)
+def test_the_records_that_a_group_passes_are_counted_and_can_be_copied_later(logctl, fill, copied, filters, passed):
+    fill(numbered(20))
+    result = logctl(f"{COPY} --group @ {filters} -y")
+    assert f"moves past {passed} records" in result.err
+    logctl(f"{hinted(result)} -y")
+    logctl(f"{COPY} --group @ -y")
+    assert copied() == list(range(20))
+
+
+@pytest.mark.parametrize(("limit", "passed", "end"), [("", 18, 20), ("-n 1", 3, 3)])
+def test_a_filtered_read_as_a_group_counts_the_records_that_it_passes(logctl, fill, limit, passed, end):
+    fill(numbered(20))
+    result = logctl(f"record consume @ --group @ --key key-3 {limit}")
+    assert f"moved past {passed} records" in result.err
+    assert logctl(hinted(result)).out.split() == list(map(str, range(end)))
