@@ -299,8 +299,8 @@ def journalled_target(given: ClusterTarget, record: JournalledPlan) -> ClusterTa
 def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
     """Plan the undo of a plan of the journal. Raises Declined if that plan is running or was undone, and otherwise as
     `refuse_left_settings` and `UndoPlan.plan`."""
-    from logctl.admin.journal.left_settings import refuse_left_settings
     from logctl.admin.journal.undo import UndoPlan
+    from logctl.admin.team.left_settings import refuse_left_settings
 
     record.refuse_unsettled("undone")
     refuse_left_settings(record, session)

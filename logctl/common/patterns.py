@@ -45,7 +45,12 @@ def literal_prefix(pattern: str) -> str:
 
 def text_matcher(pattern: str) -> Callable[[str], object]:
     """Return a fast test of whole texts, such as the keys of records."""
-    return re.compile(f"{fnmatch.translate(pattern)}|{re.escape(pattern)}").fullmatch
+    return re.compile(text_expression(pattern)).fullmatch
+
+
+def text_expression(pattern: str) -> str:
+    """Return the regular expression of `text_matcher`, which must match a whole text."""
+    return f"{fnmatch.translate(pattern)}|{re.escape(pattern)}"
 
 
 def matches(name: str, patterns: Iterable[str]) -> bool:

@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",
     "admin/expressions/expressions.py:_syntax": "the CEL library",
+    "admin/records/document_formats.py:_from_msgpack": "shortens msgspec's message",
     "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
     "admin/contexts/ssh_connection.py:_unreachable": "paramiko",
     "admin/contexts/openssh_login.py:connect": "ssh",

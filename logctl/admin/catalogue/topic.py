@@ -418,6 +418,7 @@ def clone(
     """Create a topic with the partitions, replication factor and settings of another; records are not copied."""
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.contexts.target import ClusterTarget
+    from logctl.admin.team.temporary_settings import lasting_settings
     from logctl.admin.topics.clone import CloneTopic
 
     elsewhere = None if from_bootstrap is None and from_context is None else ClusterTarget(from_bootstrap, from_context)
@@ -427,7 +428,8 @@ def clone(
             "give the new topic's name after the source topic's name",
         )
     settings = plain_settings(config or {})
-    return CloneTopic(source, target or source, elsewhere, partitions, replication_factor, settings, if_not_exists)
+    clone = CloneTopic(source, target or source, elsewhere, partitions, replication_factor, settings, if_not_exists)
+    return clone._replace(settings_of=lasting_settings)
 
 
 @change(

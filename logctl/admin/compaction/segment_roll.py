@@ -7,7 +7,6 @@ The commit marker of an empty transaction is such a batch, and consumers do not 
 
 from __future__ import annotations
 
-import shlex
 import uuid
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -18,6 +17,7 @@ from logctl.client.admin.transactions import is_id_denied
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.common.system import shell_words
 from logctl.security.acl import AclOperation
 
 TRANSACTIONAL_PREFIX: Final = "logctl-compact-"
@@ -44,7 +44,8 @@ def marker_obstacle(cluster: Cluster, topics: Sequence[str], deadline: Deadline)
         options_by_resource[f"the transactional ids {TRANSACTIONAL_PREFIX}*"] = options
     if not options_by_resource:
         return None
-    grant = f"logctl acl grant --principal {shlex.quote(cluster.client.principal or 'User:NAME')} --operation write"
+    principal = shell_words.join([cluster.client.principal or "User:NAME"])
+    grant = f"logctl acl grant --principal {principal} --operation write"
     commands = " and ".join(f"`{grant} {options}`" for options in options_by_resource.values())
     return MarkerObstacle(
         f"the write permission on {' and on '.join(options_by_resource)} is missing",

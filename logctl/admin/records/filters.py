@@ -8,7 +8,6 @@ A filter raises Unexamined for a key or value that should have been decoded, unl
 
 from __future__ import annotations
 
-import fnmatch
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
@@ -18,7 +17,7 @@ from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined
 from logctl.admin.records.text import Undecodable
 from logctl.common.errors import UsageError
-from logctl.common.patterns import regex_hint, text_matcher
+from logctl.common.patterns import regex_hint, text_expression, text_matcher
 from logctl.common.regex_spelling import looks_like_regex, must_be_regex, shell_spelling
 from logctl.wire.records import Record
 
@@ -141,7 +140,7 @@ def _pattern_term(name: str, field: RecordField, pattern: str) -> FieldTerm:
     """In a search, '=' also finds null by an empty pattern and by the text 'null', which a filter does not."""
     if pattern and not text_matcher(pattern)("null"):
         return FieldTerm(name, field, "=", pattern)
-    return FieldTerm(name, field, "~", rf"\A(?:{fnmatch.translate(pattern)}|{re.escape(pattern)})\Z")
+    return FieldTerm(name, field, "~", rf"\A(?:{text_expression(pattern)})\Z")
 
 
 def _pattern_of(option: str, text: str) -> str:

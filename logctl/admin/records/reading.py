@@ -10,12 +10,12 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.contexts.record_settings import listed_words, record_settings
-from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
+from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.masks import MASK, has_field_rules
-from logctl.admin.records.record_view import find_registry, record_view
+from logctl.admin.records.record_view import REGISTRY_KIND, find_registry, record_view
 from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable, identified
 from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, Forms, MaskedPayload, Undecodable
 from logctl.admin.records.topic_formats import BY_ID, FORMAT_PROPERTY, TopicFormat, formats_of, schema_file_of
@@ -86,7 +86,7 @@ class RecordReading:
         for topic in topics:
             needs_registry = None in self._of(topic).by_schema.values()
             if needs_registry and not self.schemas.has_file and not internal_reader(topic):
-                service_of(session, KINDS["registry"])
+                service_of(session, REGISTRY_KIND)
         return self
 
     def decodes(self, topic: str) -> bool:

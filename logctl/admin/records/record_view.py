@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.record_settings import RecordSettings
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
@@ -17,6 +17,8 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonService
+
+REGISTRY_KIND: Final = KINDS["registry"]
 
 
 class RecordView(NamedTuple):
@@ -36,7 +38,7 @@ class RecordView(NamedTuple):
 
 def find_registry(session: Session) -> JsonService | None:
     """Return the schema registry of the session's cluster, if one is known."""
-    return find_service(session, KINDS["registry"])
+    return find_service(session, REGISTRY_KIND)
 
 
 def record_view(

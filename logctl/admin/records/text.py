@@ -564,17 +564,6 @@ def values(null: bytes = b"", form: str = "string") -> BatchWriter:
     return template("%s\n", null, Forms(value=form))
 
 
-CSV_TITLES: Final = b"topic,partition,offset,timestamp,key,value,headers,exact\n"
-SHARED_CSV_TITLES: Final = CSV_TITLES.replace(b",exact", b",delivery_count,exact")
-
-
-def as_csv(null: bytes, forms: Forms) -> Writer:
-    """A writer of CSV lines, in the order of CSV_TITLES."""
-    from logctl.admin.records import csv_export
-
-    return csv_export.as_csv(null, forms)
-
-
 def raw() -> BatchWriter:
     """A writer of values as they are, one after the other."""
     return template("%s")

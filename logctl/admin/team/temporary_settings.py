@@ -17,6 +17,7 @@ from logctl.admin.journal.cluster_plans import cluster_plans
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.moves.lowered_minimum import SETTING, lowerings_in
 from logctl.admin.restoring.interim import has_interim_settings
+from logctl.admin.topics.seals import own_settings
 from logctl.admin.topics.trim_policy import open_trims
 from logctl.client.routing import Cluster
 from logctl.wire.primitives import uuid_text
@@ -30,6 +31,7 @@ class Replaced(NamedTuple):
     plan_id: str
     own: TopicSettings
     command: str
+    is_trim: bool = False
 
     @property
     def sentence(self) -> str:
@@ -80,7 +82,7 @@ class TemporarySettings:
             yield Replaced(topic.name, trigger.plan_id, own, f"compact restore {topic.name}")
         trim = self._trims.get((topic.name, uuid_text(topic.topic_id))) if self._trims else None
         if trim and (own := differing(trim.own_settings(present))):
-            yield Replaced(topic.name, trim.plan_id, own, f"audit resume {trim.plan_id}")
+            yield Replaced(topic.name, trim.plan_id, own, f"audit resume {trim.plan_id}", is_trim=True)
         if (move := self._lowerings.get(topic.name)) and present.get(SETTING) == move.lowering["lowered"]:
             plan_id = move.record.plan_id
             yield Replaced(topic.name, plan_id, {SETTING: move.lowering["own"]}, f"audit resume {plan_id}")
@@ -88,3 +90,13 @@ class TemporarySettings:
 
 def read_temporary_settings(cluster: Cluster) -> TemporarySettings:
     return TemporarySettings(cluster_plans(cluster), triggers_by_settings=not cluster.offers("CompactPartitions"))
+
+
+def lasting_settings(cluster: Cluster, topic: Topic) -> dict[str, str]:
+    """Return a topic's settings for its clone: the operator's values replace temporary values, with a warning."""
+    settings: dict[str, str | None] = dict(own_settings(cluster, topic))
+    for replaced in read_temporary_settings(cluster).of(topic):
+        settings |= replaced.own
+        instead = "the journal's earlier values" if replaced.plan_id else "the brokers' defaults"
+        cluster.warn_operator(f"{replaced.sentence}: the clone gets {instead} instead")
+    return {name: value for name, value in settings.items() if value is not None}

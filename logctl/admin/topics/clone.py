@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from types import MappingProxyType
 from typing import Final, NamedTuple
@@ -24,18 +24,6 @@ _NOT_COPIED: Final = {
 }
 
 
-def _lasting_settings(cluster: Cluster, topic: Topic) -> dict[str, str]:
-    """Return the topic's settings with the operator's values in place of temporary values, and warn of those."""
-    from logctl.admin.team.temporary_settings import read_temporary_settings
-
-    settings: dict[str, str | None] = dict(own_settings(cluster, topic))
-    for replaced in read_temporary_settings(cluster).of(topic):
-        settings |= replaced.own
-        instead = "the journal's earlier values" if replaced.plan_id else "the brokers' defaults"
-        cluster.warn_operator(f"{replaced.sentence}: the clone gets {instead} instead")
-    return {name: value for name, value in settings.items() if value is not None}
-
-
 class CloneTopic(NamedTuple):
     """Create `target` as `source` is in this cluster, or in the cluster `elsewhere`. What is given besides takes the
     place of what the source has. `original`: the source, which `resolve` looks up."""
@@ -48,6 +36,8 @@ class CloneTopic(NamedTuple):
     configs: Mapping[str, str] = MappingProxyType({})
     if_not_exists: bool = False
     original: Topic | None = None
+    settings_of: Callable[[Cluster, Topic], dict[str, str]] = own_settings
+    """Returns the source's settings that are copied."""
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -62,7 +52,7 @@ class CloneTopic(NamedTuple):
             for failure in described.failures.values():
                 raise failure
             source = described.topics[0]
-            return self._replace(original=source._replace(configs=_lasting_settings(there.cluster, source)))
+            return self._replace(original=source._replace(configs=self.settings_of(there.cluster, source)))
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest((self.target,), configs=True, near=True)

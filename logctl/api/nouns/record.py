@@ -71,6 +71,9 @@ class RecordCommands(Commands):
         timestamps: Literal["keep", "now"] | None = None,
         partitioner: str | None = None,
         origin_headers: bool = False,
+        keep_bookkeeping: bool = False,
+        drop_header: Names = OMITTED,
+        set_header: Names = OMITTED,
         skip_record: str | None = None,
         allow_repeats: bool = False,
         from_context: str | None = None,
@@ -107,9 +110,13 @@ class RecordCommands(Commands):
             skip_unreadable: Leave out and count the records that the filters cannot examine, instead of stopping.
             rate: Records to copy per second. Default: unlimited.
             timestamps: Timestamps of the copies. Default: keep, but now with --origin-headers.
-            partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: keep the
-                partition numbers if both topics have equally many partitions.
+            partitioner: Choose partitions by this hash of the key, such as murmur2 or crc32. Default: the hash that
+                fits the target's keys, or else the source's; equally many partitions keep their numbers unless the
+                target's keys fit another hash.
             origin_headers: Add the headers logctl.origin.*, with which --to-origin can send the copies back.
+            keep_bookkeeping: With --to-origin, keep the dead letters' timestamps and their headers about the failure.
+            drop_header: Leave out the headers whose names match this shell pattern.
+            set_header: Give each copy this header, in place of its headers of that name.
             skip_record: Continue a copy without the refused record at which it stopped.
             allow_repeats: Use no transactions, so records may repeat after an interruption.
             from_context: Read the source from the cluster of this context; -C selects the target's cluster.

@@ -131,9 +131,7 @@ FormatterProperty = Annotated[
 ]
 Topics = Annotated[
     list[str] | None,
-    typer.Argument(
-        metavar="TOPIC...", help="Names, patterns ('order*'), or partitions (orders:0,1)."
-    ),
+    typer.Argument(metavar="TOPIC...", help="Names, patterns ('order*'), or partitions (orders:0,1)."),
 ]
 Since = Annotated[str | None, typer.Option("--since", "--from-timestamp", metavar="TIME", hidden=True)]
 Until = Annotated[str | None, typer.Option("--until", "--to-timestamp", metavar="TIME", hidden=True)]
@@ -543,9 +541,9 @@ def _printed(
     if shape is not None:
         return Printed(text.template(shape, null, chosen, is_shared=is_shared))
     if form is RecordForm.CSV:
-        return Printed(
-            text.one_by_one(text.as_csv(null, chosen)), text.SHARED_CSV_TITLES if is_shared else text.CSV_TITLES
-        )
+        from logctl.admin.records.csv_export import as_csv, title_line
+
+        return Printed(text.one_by_one(as_csv(null, chosen)), title_line(is_shared))
     if form is RecordForm.YAML:
         from logctl.admin.records.yaml_text import as_yaml
 

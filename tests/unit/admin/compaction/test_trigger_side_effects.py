@@ -21,7 +21,7 @@ def test_a_clone_gets_the_values_from_before_the_trigger(monkeypatch):
     monkeypatch.setattr(temporary_settings, "triggers_in", Mock(return_value=TRIGGERS))
     monkeypatch.setattr(clone, "own_settings", lambda cluster, topic: topic.configs)
     source = SimpleNamespace(name="a", configs={**TEMPORARY, "cleanup.policy": "compact"})
-    assert clone._lasting_settings(Mock(), source) == {"segment.ms": "5000000", "cleanup.policy": "compact"}
+    assert temporary_settings.lasting_settings(Mock(), source) == {"segment.ms": "5000000", "cleanup.policy": "compact"}
 
 
 @pytest.mark.parametrize(("triggers", "count"), [(TRIGGERS, 1), ({}, 0)])

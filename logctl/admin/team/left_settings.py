@@ -64,8 +64,7 @@ def _leftovers(
         for replaced in temporary.of(topic) if temporary else ():
             if replaced.plan_id == record.plan_id:
                 # The resume of a trim would delete the records.
-                is_trim = replaced.command.startswith("audit resume")
-                command = _setting_command(name, replaced.own) if is_trim else f"logctl {replaced.command}"
+                command = _setting_command(name, replaced.own) if replaced.is_trim else f"logctl {replaced.command}"
                 yield _Leftover(replaced.sentence, command)
 
 
