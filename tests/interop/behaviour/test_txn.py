@@ -82,7 +82,7 @@ def test_what_cannot_be_meant_is_refused_before_anyone_is_asked(logctl: Logctl) 
     assert "no transactional id was named" in logctl("txn", "describe", code=2).err
     assert "no transactional id was named" in logctl("txn", "terminate", code=2).err
     assert "no topic was named" in logctl("txn", "abort", code=2).err
-    assert "no partition was named" in logctl("txn", "abort", "t", code=2).err
+    assert "no partition was named" in logctl("txn", "abort", "t", "--start-offset", "0", code=2).err
     assert "add --start-offset" in logctl("txn", "abort", "t", "-p", "0", code=2).err
     assert "--start-offset -1" in logctl("txn", "abort", "t", "-p", "0", "--start-offset", "-1", code=2).err
     assert "--state Open: unknown transaction state" in logctl("txn", "list", "--state", "Open", code=2).err

@@ -11,7 +11,6 @@ from logctl.admin.compaction import cleaner_settings, segment_roll
 from logctl.admin.compaction.cleaner_settings import TEMPORARY, OpenTrigger
 from logctl.admin.effects import compaction
 from logctl.admin.team import temporary_settings
-from logctl.admin.topics import clone
 
 TRIGGERS = {"a": OpenTrigger("p", {"segment.ms": "5000000", "min.cleanable.dirty.ratio": None}, 7)}
 
@@ -19,7 +18,7 @@ TRIGGERS = {"a": OpenTrigger("p", {"segment.ms": "5000000", "min.cleanable.dirty
 def test_a_clone_gets_the_values_from_before_the_trigger(monkeypatch):
     monkeypatch.setattr(temporary_settings, "cluster_plans", Mock(return_value=[]))
     monkeypatch.setattr(temporary_settings, "triggers_in", Mock(return_value=TRIGGERS))
-    monkeypatch.setattr(clone, "own_settings", lambda cluster, topic: topic.configs)
+    monkeypatch.setattr(temporary_settings, "own_settings", lambda cluster, topic: topic.configs)
     source = SimpleNamespace(name="a", configs={**TEMPORARY, "cleanup.policy": "compact"})
     assert temporary_settings.lasting_settings(Mock(), source) == {"segment.ms": "5000000", "cleanup.policy": "compact"}
 
