@@ -11,7 +11,7 @@ import struct
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.records.text import DecodedJson, DecodedNumber
+from logctl.admin.records.text import DecodedJson, DecodedNumber, MaskedPayload
 
 if TYPE_CHECKING:
     from logctl.admin.records.json_path import JsonPath
@@ -65,7 +65,8 @@ class PayloadDecoder:
 
     def has_schema(self, data: bytes) -> bool:
         """Whether a schema may describe the bytes; no registry is asked."""
-        is_stored = not isinstance(data, DecodedJson | DecodedNumber)
+        is_masked_json = isinstance(data, MaskedPayload) and data[:1] in (b"{", b"[")
+        is_stored = not (is_masked_json or isinstance(data, DecodedJson | DecodedNumber))
         return is_stored and self._schemas is not None and self._schemas.describes(data)
 
     def prefix(self, data: bytes, length: int = _PREFIX_BYTES) -> str:

@@ -16,7 +16,7 @@ its name and by its JSON name. Names match in any case, as in SQL, whose results
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
@@ -77,6 +77,11 @@ def has_field_rules(rules: Iterable[str], part: str) -> bool:
     return bool(paths) and all(path is not None and path.steps for path in paths)
 
 
+def masked_paths(rules: Iterable[str], part: str) -> list[JsonPath]:
+    """Return the paths of the fields that the rules mask in the 'key' or the 'value'. Raises UsageError."""
+    return [field.path for field in map(_field, rules) if field.part == part and field.path is not None]
+
+
 def _header_patterns(pattern: str) -> list[str]:
     """Return the pattern and, since it may be meant as a list, its items. The '*' of 'a|*' is no item."""
     return [pattern, *(item for item in re.split("[,|]", pattern) if item.strip("*"))]
@@ -133,17 +138,24 @@ def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], An
     if len(data) > _SEARCHED_BYTES_MAX:
         return MASK.encode()
     from logctl.common.files import exact_json
-    from logctl.schemas.codecs.codec import without_branch_names
 
     try:
-        document, count = _replaced(data.document if isinstance(data, DecodedJson) else structure(data), paths)
         if isinstance(data, DecodedJson):
-            plain, more = _replaced(without_branch_names(document), paths)
-            count += more
-            document = _with_branch_names(plain, document, data.is_avro_json) if count else document
+            document, count = masked_fields(data.document, paths, data.is_avro_json)
+        else:
+            document, count = _replaced(structure(data), paths)
         return exact_json.compact(document).encode("utf-8", "backslashreplace") if count else data
     except (ValueError, RecursionError, TypeError):
         return MASK.encode()
+
+
+def masked_fields(document: Any, paths: Sequence[JsonPath], is_avro_json: bool) -> tuple[Any, int]:
+    """Return a codec's document with masks at the paths, and the number of masks. Changes the document."""
+    from logctl.schemas.codecs.codec import without_branch_names
+
+    document, count = _replaced(document, paths)
+    plain, more = _replaced(without_branch_names(document), paths)
+    return _with_branch_names(plain, document, is_avro_json) if count + more else document, count + more
 
 
 def _with_branch_names(plain: Any, named: Any, keeps_all: bool) -> Any:
@@ -168,7 +180,7 @@ def _has_mask(document: Any) -> bool:
     return document is MASK
 
 
-def _replaced(document: Any, paths: list[JsonPath]) -> tuple[Any, int]:
+def _replaced(document: Any, paths: Sequence[JsonPath]) -> tuple[Any, int]:
     from logctl.schemas.codecs.codec import ProtobufDocument
 
     count, aliases = 0, document.field_names if isinstance(document, ProtobufDocument) else None

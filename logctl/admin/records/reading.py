@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.contexts.record_settings import listed_words, record_settings
 from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import service_of
+from logctl.admin.records.compared_documents import under_masks
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
-from logctl.admin.records.masks import MASK, has_field_rules
+from logctl.admin.records.masks import MASK, has_field_rules, masked_paths
 from logctl.admin.records.record_view import REGISTRY_KIND, find_registry, record_view
 from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable, identified
 from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, Forms, MaskedPayload, Undecodable
@@ -68,6 +69,7 @@ class RecordReading:
         self.rules = listed_words(target, connection, FORMAT_PROPERTY)
         self.choice = choice
         self._masked_rules = _rules_set_with_masks(target, connection) if self.settings.masks else {}
+        self._masked_paths = {part: masked_paths(self.settings.masks, part) for part in self._masked_rules}
         self._topics: dict[str, _TopicDecoding] = {}
         self._files: dict[tuple[str, str | None], FileReading | None] = {}
         self._registry_fault: LogctlError | None = None
@@ -127,6 +129,9 @@ class RecordReading:
         shown: dict[str, Any] = {
             part: _after_masks(getattr(record, part), getattr(masked, part)) for part in Forms._fields
         }
+        for part, paths in self._masked_paths.items():
+            unmasked = getattr(self.decoder.described(record), part)
+            shown[part] = under_masks(shown[part], unmasked, part, paths, self.decoder)
         for part, is_set_with_masks in guarded.items():
             if _may_hold_masked_data(getattr(stored, part), getattr(record, part), is_set_with_masks):
                 shown[part] = _MASK

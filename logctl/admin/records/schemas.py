@@ -16,7 +16,7 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 from uuid import UUID
 
-from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes
+from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, MaskedPayload
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
@@ -107,7 +107,7 @@ class RecordSchemas:
         parts: dict[str, Any] = {}
         for part in ID_HEADERS:
             data, header = getattr(record, part), id_header(record.headers, part)
-            is_stored = data is not None and not isinstance(data, DecodedJson | DecodedNumber | DescribedBytes)
+            is_stored = not isinstance(data, DecodedJson | DecodedNumber | DescribedBytes | MaskedPayload | None)
             if is_stored and (header is not None or (part == "key" and self._has_key_file)):
                 parts[part] = DescribedBytes.of(data, part, header)
         return record._replace(**parts)

@@ -29,9 +29,11 @@ import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
+from decimal import Decimal, InvalidOperation
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import iso_time
+from logctl.admin.records.compared_documents import compared_document
 from logctl.admin.records.decoding import PayloadDecoder, is_text
 from logctl.admin.records.filters import Keep, matched_text
 from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern
@@ -54,6 +56,7 @@ from logctl.admin.records.search_terms import (
 from logctl.admin.records.search_tokens import ORDERS, STRING, SearchText, number_of
 from logctl.admin.records.text import Undecodable
 from logctl.common.patterns import text_matcher
+from logctl.schemas.codecs.codec import NumberText
 from logctl.wire.records import Record
 
 _NO_SCHEMAS: Final = PayloadDecoder()
@@ -168,6 +171,7 @@ class _Documents:
     def __init__(self, decoder: PayloadDecoder) -> None:
         self.decoder = decoder
         self._last: tuple[bytes | None, Any] = None, None
+        self._last_compared: tuple[bytes | None, Any] = None, None
 
     def of(self, data: bytes, part: str) -> Any:
         """Return the JSON of a key or value, or _NO_DOCUMENT for plain text, which has no fields. Raises Unexamined and
@@ -176,6 +180,14 @@ class _Documents:
         if last is not data:
             document = self._parsed(data, part)
             self._last = data, document
+        return document
+
+    def compared(self, data: bytes, part: str) -> Any:
+        """As `of`, with the default values and the numbers that the schema declares."""
+        last, document = self._last_compared
+        if last is not data:
+            document = compared_document(data, lambda data: self.of(data, part))
+            self._last_compared = data, document
         return document
 
     def _parsed(self, data: bytes, part: str) -> Any:
@@ -279,6 +291,7 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
             for name, value in record.headers
         )
     data_of = operator.attrgetter(field.part)
+    document_of = documents.compared if term.sign else documents.of
 
     def test(record: Record) -> bool:
         data = data_of(record)
@@ -286,7 +299,7 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
             if term.operand:
                 _check_decoded(data, field.part)
             return holds(None if data is None else matched_text(data))
-        if data is None or (document := documents.of(data, field.part)) is _NO_DOCUMENT:
+        if data is None or (document := document_of(data, field.part)) is _NO_DOCUMENT:
             return False
         return any(map(holds, path.found(document)))
 
@@ -319,16 +332,32 @@ def _identical(operand: str) -> Callable[[Any], bool]:
         wanted = json.loads(operand)
     except (ValueError, RecursionError):
         wanted = operand
-    return lambda value: value == wanted and isinstance(value, bool) == isinstance(wanted, bool)
+    exact = _exact_number(operand)
+
+    def identical(value: Any) -> bool:
+        if exact is not None and isinstance(value, NumberText):
+            return Decimal(value) == exact
+        return bool(value == wanted) and isinstance(value, bool) == isinstance(wanted, bool)
+
+    return identical
+
+
+def _exact_number(operand: str) -> Decimal | None:
+    try:
+        return None if number_of(operand) is None else Decimal(operand)
+    except InvalidOperation:
+        return None
 
 
 def _equal(operand: str) -> Callable[[Any], bool]:
     if not operand:
         return lambda value: value is None or value == ""
     matches = text_matcher(operand)
-    number = number_of(operand)
+    number, exact = number_of(operand), _exact_number(operand)
 
     def equal(value: Any) -> bool:
+        if exact is not None and isinstance(value, NumberText):
+            return Decimal(value) == exact
         if isinstance(value, int | float) and not isinstance(value, bool) and number is not None:
             return value == number
         return matches("null" if value is None else _written(value)) is not None

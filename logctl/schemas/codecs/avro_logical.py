@@ -16,7 +16,7 @@ from uuid import UUID
 
 from logctl.schemas.codecs import codec
 from logctl.schemas.codecs.avro_types import AvroReader, AvroWriter, BytesType, IntegerType, StringType, TypeCodec
-from logctl.schemas.codecs.codec import DataMisfit, expected
+from logctl.schemas.codecs.codec import DataMisfit, NumberText, expected
 
 _DIGITS_MAX: Final = 1000
 _READ_BITS_MAX: Final = 13_000
@@ -85,7 +85,7 @@ class _DecimalType(TypeCodec):
             raise DataMisfit(f"the Avro decimal has more than {_READ_BITS_MAX:,} bits, logctl's safety limit")
         reader.spend(0, self._scale)
         number = Decimal(f"{unscaled}E-{self._scale}")
-        return f"{number:f}" if reader.exact else str(number)
+        return NumberText(f"{number:f}" if reader.exact else number)
 
     def write(self, writer: AvroWriter, value: Any) -> None:
         if writer.has_base_types:

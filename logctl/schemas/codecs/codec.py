@@ -32,10 +32,23 @@ class NamedBranch(dict[str, Any]):
     """The value of an Avro union under the name of its branch."""
 
 
+class NumberText(str):
+    """A number of the schema that JSON has as a string, so that no digit is lost."""
+
+    __slots__ = ()
+
+
 class ProtobufDocument(dict[str, Any]):
     """A decoded message. `field_names`: for each JSON name of the schema, the names of the fields that have it."""
 
     field_names: Mapping[str, Collection[str]]
+    descriptor: Any
+
+    def with_fields(self, fields: Mapping[str, Any]) -> ProtobufDocument:
+        """Return a document of the same message type."""
+        document = ProtobufDocument(fields)
+        document.field_names, document.descriptor = self.field_names, self.descriptor
+        return document
 
 
 def without_branch_names(document: Any) -> Any:

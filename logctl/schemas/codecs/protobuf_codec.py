@@ -129,7 +129,7 @@ class ProtobufCodec:
             raise ValueError(f"the record data does not match the Protobuf message {name}: {reason}") from None
         if isinstance(document, dict):
             document = ProtobufDocument(document)
-            document.field_names = self._field_names
+            document.field_names, document.descriptor = self._field_names, message.DESCRIPTOR
         return message, document
 
     def _indexed_name(self, payload: bytes) -> tuple[str, int]:
