@@ -34,6 +34,7 @@ from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.origins import RecordOrigin
 from logctl.admin.copying.passed_records import passed_warnings
 from logctl.admin.copying.progress import read_progress
+from logctl.admin.copying.repeats import repeat_warnings
 from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
@@ -43,6 +44,7 @@ from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.key_placement import copy_placement
+from logctl.admin.records.selection import RecordSelection
 from logctl.admin.restoring.interim import limit_of
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.seals import own_settings
@@ -154,21 +156,21 @@ class CopyRecords(NamedTuple):
         last = self._last_copy(session)
         return last[:2] if last and not last[2] else None
 
-    def _repeat_warnings(self, session: Session, copy: RecordCopy) -> Iterator[str]:
-        """Warn if the same command has copied some of these offsets. Raises Declined if that copy skipped one of them,
-        because the operator then probably wants only the skipped records."""
-        if not (last := self._last_copy(session)) or not (progress := read_progress(last[1])):
+    def _refuse_repeat_after_skip(self, session: Session, copy: RecordCopy) -> None:
+        """Raise Declined if the same command has skipped one of these offsets, because the operator then probably
+        wants only the skipped records."""
+        if self.group or not (last := self._last_copy(session)) or not (progress := read_progress(last[1])):
             return
         record, earlier, _ = last
         if (earlier["source_id"], progress.target_ids) != (copy["source_id"], copy["target_ids"]):
             return
         firsts = {number: first for number, first, _ in copy["spans"]}
-        message = f"plan {record.plan_id} has already copied records of this range, which the target would get twice"
-        if not self.group and any(firsts.get(number, math.inf) <= offset for number, offset in progress.skipped):
+        if any(firsts.get(number, math.inf) <= offset for number, offset in progress.skipped):
             advice = skipped_advice(session, copy, progress.skipped)
-            raise Declined(message, f"{advice}; to copy all records again, change the range, for example by --to end")
-        if any(firsts.get(number, end) < end for number, _, end in earlier["spans"]):
-            yield message
+            raise Declined(
+                f"plan {record.plan_id} has already copied records of this range, which the target would get twice",
+                f"{advice}; to copy all records again, change the range, for example by --to end",
+            )
 
     def _check_skip(self, copy: RecordCopy | None) -> None:
         progress = read_progress(copy) if copy else None
@@ -238,7 +240,8 @@ class CopyRecords(NamedTuple):
         creation, new_settings = self._creation(session, source, topic) if self.target else (Plan(""), {})
         selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
         planned_ms = now_ms()
-        searched = self._scanned(session, source, selection, planned_ms)
+        filters = self._scanned(session, source, selection, planned_ms)
+        searched = filters.description if filters else ""
         if selection.origins:
             selection.leave_out(
                 checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
@@ -254,13 +257,15 @@ class CopyRecords(NamedTuple):
             notes = (
                 f"topic {self.source} has no committed record {which}" + f"; searched for {searched}" * bool(searched),
             )
+            warnings += [filters.binary_warning] if filters and filters.binary_warning else []
             return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
         warnings += passed_warnings(session, source, selection, self.group, self.given)
         copy = self._arguments(session, source, topic, selection.spans, names)
         copy["new_settings"] = new_settings
         if searched:
             copy.update({"planned_ms": planned_ms, "searched": searched, "skips_unreadable": self.skips_unreadable})
-        warnings += self._repeat_warnings(session, copy)
+        self._refuse_repeat_after_skip(session, copy)
+        warnings += repeat_warnings(session, copy)
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
         plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
@@ -281,8 +286,10 @@ class CopyRecords(NamedTuple):
         yield from selection.missing.warnings(selection.origins, original_command)
         yield from selection.missing.doubts(self.source, selection.origins, exists)
 
-    def _scanned(self, session: Session, source: Session, selection: CopySelection, planned_ms: int) -> str:
-        """Read the records if the plan depends on them, and return the filters in words. Raises OperationFailed for a
+    def _scanned(
+        self, session: Session, source: Session, selection: CopySelection, planned_ms: int
+    ) -> RecordSelection | None:
+        """Read the records if the plan depends on them, and return the filters. Raises OperationFailed for a
         record that the filters cannot examine."""
         filters = record_selection(source, self.source, self.filters, planned_ms)
         needs_scan = self.target is None or bool(self.at_most)
@@ -291,7 +298,7 @@ class CopyRecords(NamedTuple):
         if needs_scan and selection.unexamined and not self.skips_unreadable:
             message = f"nothing was copied: the filters cannot examine topic {self.source}, {selection.unexamined}"
             raise OperationFailed(message, unreadable_advice(session, self.given))
-        return filters.description if filters else ""
+        return filters
 
     def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[str]:
         """Yield the warnings about the request. Raises UsageError for a topic that would be copied onto itself."""

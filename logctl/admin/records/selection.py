@@ -7,14 +7,16 @@ filters swaps only matches and misses.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.decoding import is_text
 from logctl.admin.records.fast_search import prefilter
-from logctl.admin.records.filters import Filters
+from logctl.admin.records.filters import Filters, Keep
 from logctl.admin.records.search import parse_search
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, RegexTerm, Term, TextTerm
+from logctl.admin.records.text import DecodedJson, Undecodable
 
 if TYPE_CHECKING:
     from logctl.admin.records.reading import RecordReading
@@ -23,6 +25,8 @@ if TYPE_CHECKING:
 
 SKIP_OPTION: Final = "--skip-unreadable"
 FORMAT_ADVICE: Final = "if the data has another format, name it with --value-format, --schema-file or --registry"
+BINARY_VALUES: Final = "some values are binary, and were searched only as stored bytes, so matches may be missing"
+_PROBED_BYTES: Final = 400
 _EXAMPLES: Final = 3
 _NO_FILTERS: Final = Filters()
 
@@ -31,7 +35,8 @@ class RecordSelection:
     """`now_ms`: the time to which '2h ago' refers. `is_unfinished`: the search is being typed. Raises UsageError.
 
     `keep` tests a prepared record, and raises as `selected`; None without filters. `tree`: all filters and the search
-    as one term. `description`: the same in words."""
+    as one term. `description`: the same in words. `binary_warning`: empty until `keep` has looked for a text in a
+    binary value that no schema or format describes."""
 
     def __init__(
         self,
@@ -49,8 +54,19 @@ class RecordSelection:
         self.filters = filters._replace(search=self.search)
         self.keep = self.filters.keep()
         self.tree = self.filters.tree()
+        self.binary_warning = ""
+        if self.keep is not None and _seeks_text_in_value(self.tree):
+            self.keep = partial(self._keep_noting_binary, self.keep)
         self.description = self.filters.description()
         self._searched_parts = frozenset(_decoded_parts(self.tree, reading.masked is not None))
+
+    def _keep_noting_binary(self, keep: Keep, record: Record) -> bool:
+        value, decoder = record.value, self.reading.decoder
+        if value and not (self.binary_warning or isinstance(value, DecodedJson | Undecodable)):
+            is_binary = not is_text(value, _PROBED_BYTES)
+            if is_binary and not decoder.has_schema(decoder.described(record).value or b""):
+                self.binary_warning = f"{BINARY_VALUES}; {FORMAT_ADVICE}"
+        return keep(record)
 
     def prepared(self, topic: str, stored: Record) -> Record:
         """Return the record as `keep` needs it. Raises the registry's error if the filters need the registry."""
@@ -75,6 +91,16 @@ class RecordSelection:
         """Return the prepared record if it matches, else None. Raises Unexamined, and the registry's errors."""
         record = self.prepared(topic, stored)
         return record if self.keep is None or self.keep(record) else None
+
+
+def _seeks_text_in_value(term: Term | None) -> bool:
+    if isinstance(term, Negation):
+        return _seeks_text_in_value(term.term)
+    if isinstance(term, AllOf | AnyOf):
+        return any(map(_seeks_text_in_value, term.terms))
+    if isinstance(term, FieldTerm):
+        return term.field.part == "value" and term.field.path is None and bool(term.operand)
+    return isinstance(term, TextTerm | RegexTerm)
 
 
 def _decoded_parts(term: Term | None, is_masked: bool) -> Iterator[str]:

@@ -41,6 +41,7 @@ class ReportedSelection:
         self._doubts: list[tuple[int, str]] = []
         """The offset and the reason of each unexamined record since the last event."""
         self._failures = 0
+        self._has_warned_of_binary = False
 
     def applied_to(self, options: ConsumeOptions, topics: Sequence[str]) -> ConsumeOptions:
         """Return the options with the decoding and the filters."""
@@ -97,10 +98,13 @@ class ReportedSelection:
             self.unexamined.add(event.topic, event.partition, offset, reason)
 
     def warnings(self, event: Delivered) -> list[str]:
-        """Return the warnings about the undecodable records of the event, and of those that were left out of it."""
-        reading = self.selection.reading
+        """Return the warnings about the undecodable records of the event, and of those that were left out of it.
+        The warning about binary values is returned once."""
+        reading, binary = self.selection.reading, []
+        if self.selection.binary_warning and not self._has_warned_of_binary:
+            self._has_warned_of_binary, binary = True, [self.selection.binary_warning]
         if not reading.decodes(event.topic):
-            return []
+            return binary
         records, self._left_out = [*event.records, *self._left_out], []
         found = sorted(
             (record.offset, part, data.reason)
@@ -109,7 +113,7 @@ class ReportedSelection:
             if isinstance(data := getattr(record, part), Undecodable)
         )
         self._failures += len({offset for offset, _, _ in found})
-        return reading.new_warnings() + [
+        return [*binary, *reading.new_warnings()] + [
             f"topic {event.topic}, partition {event.partition}, offset {offset}: the {part} was not decoded: {reason}"
             for offset, part, reason in found
         ]

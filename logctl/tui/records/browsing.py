@@ -173,6 +173,10 @@ class TopicBrowsing:
     def terms(self) -> RecordSearch | None:
         return self._selection.search
 
+    @property
+    def binary_warning(self) -> str:
+        return self._selection.binary_warning
+
     def _reading_as(self, forms: Forms) -> RecordReading:
         """Raises UsageError for formats that cannot be used."""
         chosen = {part: form for part, form in forms._asdict().items() if form != getattr(self.usual_forms, part)}

@@ -76,6 +76,7 @@ def status_parts(browsing: TopicBrowsing, arrived: int = 0) -> list[str]:
         parts.append("reading records; press x to stop")
     if done.unexamined:
         parts.append(f"{counted(done.unexamined, 'record')} not examined: {done.reason}")
+    parts.append(browsing.binary_warning)
     if browsing.masks:
         parts.append(f"masked: {' '.join(browsing.masks)}")
     return [neutral(part) for part in parts if part]

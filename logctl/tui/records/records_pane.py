@@ -193,7 +193,7 @@ class RecordsPane(Vertical):
             self._show_terms(browsing.terms)
             is_fault = browsing.error or browsing.search_fault
             is_warning = is_fault or browsing.notice or page.notices or page.offline or page.progress.unexamined
-            self.query_one("#progress").set_class(bool(is_warning), "notice")
+            self.query_one("#progress").set_class(bool(is_warning or browsing.binary_warning), "notice")
 
     def _show_status(self, parts: Sequence[str]) -> None:
         """The screen is arranged again only if the number of lines changes."""

@@ -1,0 +1,93 @@
+"""Searches compare fields as their schema declares them, and warn of binary values without a schema."""
+
+import json
+
+import pytest
+
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.records.filters import Filters
+from logctl.admin.records.reading import DecodingChoice, RecordReading
+from logctl.admin.records.selection import RecordSelection
+from logctl.schemas.codecs.schema_files import codecs_of_file
+from logctl.wire.records import Record
+
+PROTO = """syntax = "proto3";
+message Order {
+  enum State { NEW = 0; SENT = 1; }
+  message Line { int64 count = 1; }
+  bool paid = 1; int64 n = 2; State state = 3; string note = 4; repeated Line lines = 5; Line first = 6;
+  optional int32 rank = 7; map<string, Line> by_name = 8; string card_number = 9;
+}"""
+FULL = {"paid": True, "n": 7, "state": "SENT", "note": "07", "lines": [{}], "first": {}, "rank": 0}
+ORDERS = [{}, {**FULL, "by_name": {"a": {}}, "card_number": "4711"}]
+DECIMAL = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}
+FIELDS = [{"name": "total", "type": ["null", DECIMAL]}, {"name": "card_number", "type": "string"}]
+AVRO = json.dumps({"type": "record", "name": "Order", "fields": FIELDS})
+TOTALS = [{"total": total, "card_number": "4711"} for total in ("10.90", "12345678901234567890.01")]
+MASKED = "logctl.mask=value:$.cardNumber value:$.card_number"
+
+
+def reading_of(*properties, parts=()):
+    return RecordReading(ClusterTarget(properties=properties), ConnectionSettings(()), DecodingChoice(parts=parts))
+
+
+def found(reading, values, search):
+    selection = RecordSelection(reading, search=search)
+    return [at for at, value in enumerate(values) if selection.selected("t", Record(at, 0, None, value, ()))]
+
+
+def topic(path, schema, documents, *properties, parts):
+    path.write_text(schema)
+    values = list(map(codecs_of_file(str(path)).plain.encode, documents))
+    return reading_of(f"logctl.schema.location={path}", *properties, parts=parts), values
+
+
+@pytest.mark.parametrize("masks", [(), (MASKED,)])
+@pytest.mark.parametrize("parts", [(), ("value",)])
+def test_protobuf_fields_compare_by_default_value_and_as_numbers(tmp_path, parts, masks):
+    reading, values = topic(tmp_path / "o.proto", PROTO, ORDERS, *masks, parts=parts)
+    expected = {
+        **{search: [0] for search in ("$.paid = false", "$.paid != true", "$.n = 0", "$.n == 0", "$.n < 2")},
+        **{search: [0] for search in ("$.state = NEW", '$.note == ""', "$.lines == []")},
+        **{search: [1] for search in ("$.first.count = 0", "$.lines[*].count == 0", "$.by_name.a.count = 0")},
+        **{search: [1] for search in ("$.rank = 0", "$.n == 7", "$.n = 7.0", '$.n == "7"', "$.paid")},
+        "$.note = 7": [],
+        '$.card_number == ""': [] if masks else [0],
+        "$.card_number = 4711": [] if masks else [1],
+    }
+    assert {search: found(reading, values, search) for search in expected} == expected
+    if parts:
+        assert RecordSelection(reading, search="$.n = 0").selected("t", Record(0, 0, None, b"", ())).value == b"{}"
+
+
+@pytest.mark.parametrize("masks", [(), (MASKED,)])
+@pytest.mark.parametrize("parts", [(), ("value",)])
+def test_avro_decimals_compare_as_exact_numbers(tmp_path, parts, masks):
+    reading, values = topic(tmp_path / "o.avsc", AVRO, TOTALS, *masks, parts=parts)
+    expected = {
+        **{search: [0] for search in ("$.total = 10.9", "$.total == 10.90", '$.total == "10.90"', "$.total = 10.*")},
+        "$.total != 10.9": [1],
+        "$.total = 12345678901234567890.02": [],
+        "$.card_number = 4711": [] if masks else [0, 1],
+    }
+    assert {search: found(reading, values, search) for search in expected} == expected
+
+
+def test_strings_of_plain_json_stay_text():
+    assert found(reading_of(), [b'{"zip":"1234"}'], "$.zip = 01234 or $.zip == 1234") == []
+
+
+@pytest.mark.parametrize(
+    ("filters", "search", "value", "warns"),
+    [
+        (Filters(), "4711", b"\x81\xa2id\xcd\x12g", True),
+        (Filters(), "re:id", b"\x81\xa2id\xcd\x12g", True),
+        (Filters(value_regex="4711"), None, b"\x81\xa2id\xcd\x12g", True),
+        (Filters(key="a"), None, b"\x81\xa2id\xcd\x12g", False),
+        (Filters(), "4711", "ä".encode() * 999, False),
+    ],
+)
+def test_a_text_search_warns_of_binary_values(filters, search, value, warns):
+    selection = RecordSelection(reading_of(), filters, search)
+    selection.selected("t", Record(0, 0, None, value, ()))
+    assert ("--value-format" in selection.binary_warning) == warns
