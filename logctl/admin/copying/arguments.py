@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NotRequired, TypedDict, cast
 
 from logctl.admin.changes.operation import Plan
@@ -151,8 +151,21 @@ def copy_command(session: Session, given: dict[str, Any], **changed: Any) -> str
     return command_for(session.target, find("record", "copy").command_line(given | changed))
 
 
+def offsets_text(spans: Iterable[Sequence[int]]) -> str:
+    """Return the value of --offsets for the spans that are not empty."""
+    return ",".join(f"{number}:{first}-{end}" for number, first, end in spans if first < end)
+
+
+def with_offsets(given: dict[str, Any], source: str, spans: Iterable[Sequence[int]]) -> dict[str, Any]:
+    """Return a command's arguments with these spans of the source in place of its range, its limit and its group."""
+    others = dict.fromkeys(("partitions", "start", "stop", "max_messages", "group"))
+    return given | others | {"source": source, "offsets": offsets_text(spans)}
+
+
 def skipped_advice(session: Session, copy: RecordCopy, skipped: list[list[int]]) -> str:
     """Return the commands that copy only the skipped records."""
-    given = copy["given"] | dict.fromkeys(("partitions", "start", "stop", "max_messages", "group"))
-    commands = (copy_command(session, given, offsets=f"{number}:{offset}-{offset + 1}") for number, offset in skipped)
+    commands = (
+        copy_command(session, with_offsets(copy["given"], copy["source"], [(number, offset, offset + 1)]))
+        for number, offset in skipped
+    )
     return f"to copy only what was skipped, run {join_names(f'`{command}`' for command in commands)}"

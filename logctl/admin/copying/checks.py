@@ -24,6 +24,7 @@ from logctl.client.producing.transaction_requests import protocol_of
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import AccessDenied, Declined, StalePlan
 
+ABSENT_ORIGIN: Final = "the origin does not exist"
 _RESERVED_PREFIXES: Final = ("__", "_logctl")
 _STREAMS_SUFFIXES: Final = ("-changelog", "-repartition")
 
@@ -55,7 +56,7 @@ def origin_obstacles(session: Session, names: Collection[str], source: str | Non
     require_right(session, "write", {*names} - internal - {source or ""}, "or select other dead letters with --header")
     topics = existing_topics(session, {*names} - internal)
     internal |= internal_topics(session, topics).keys()
-    obstacles = {name: "the origin does not exist" for name in names if name not in topics}
+    obstacles = {name: ABSENT_ORIGIN for name in names if name not in topics}
     obstacles |= {name: "the origin is the dead-letter topic itself" for name in names if name == source}
     return obstacles | dict.fromkeys(internal, "the origin is an internal topic")
 

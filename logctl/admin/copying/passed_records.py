@@ -7,9 +7,9 @@ from typing import Any
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
-from logctl.admin.copying.arguments import copy_command
+from logctl.admin.copying.arguments import copy_command, offsets_text, with_offsets
 from logctl.admin.copying.selection import CopySelection
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, join_names
 
 
 def passed_warnings(
@@ -19,17 +19,20 @@ def passed_warnings(
     `selection` was scanned. `given`: the command's arguments."""
     if group is None:
         return
-    offsets = ",".join(f"{number}:{first}-{end}" for number, first, end in selection.spans if first < end)
+    same_range = with_offsets(given, selection.topic, selection.spans)
     if misses := selection.misses.total():
-        whole = given | dict.fromkeys(("partitions", "start", "stop", "max_messages", "group"))
-        command = copy_command(session, whole, source=selection.topic, offsets=offsets, invert=not given.get("invert"))
+        command = copy_command(session, same_range, invert=not given.get("invert"))
         yield (
             f"group {group} also moves past {counted(misses, 'record')} that the filters leave out, so its later runs "
             f"do not copy them; to copy them, run `{command}`"
         )
     if unrouted := selection.unrouted.total():
-        command = command_for(source.target, f"logctl record consume {selection.topic} --offsets {offsets} -o json")
-        yield (
-            f"group {group} also moves past {counted(unrouted, 'record')} that cannot go back; "
-            f"to read the range with these records, run `{command}`"
-        )
+        line = f"logctl record consume {selection.topic} --offsets {offsets_text(selection.spans)} -o json"
+        advice = f"to read the range with these records, run `{command_for(source.target, line)}`"
+        commands = [
+            f"`{copy_command(session, same_range, headers=[*given.get('headers', ()), header])}`"
+            for header in selection.missing_origins
+        ]
+        if commands and not given.get("invert"):
+            advice += f"; once a missing origin exists, send its records back with {join_names(commands)}"
+        yield f"group {group} also moves past {counted(unrouted, 'record')} that cannot go back; {advice}"

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.copying.checks import ABSENT_ORIGIN
 from logctl.admin.copying.origins import MissingParts, origin_of
 from logctl.admin.copying.source import batch_records, committed_reader, examined
 from logctl.admin.listings.wording import counted, join_names, with_noun
@@ -38,7 +39,10 @@ class CopySelection:
         self.origins, self.unrouted = Counter[str](), Counter[str]()
         self.misses = Counter[int]()
         self.missing = MissingParts()
+        self.missing_origins: list[str] = []
+        """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
         self._examples: dict[str, str] = {}
+        self._origin_headers: dict[str, str] = {}
         committed = self._offsets_of(group) if group else {}
         reader = BatchReader(source.cluster, [topic], options)
         reader.open(source.deadline)
@@ -111,13 +115,18 @@ class CopySelection:
             origin = origin_of(record)
             counts, name = (self.unrouted, origin) if isinstance(origin, str) else (self.origins, origin.topic)
             counts[name] += 1
-            self._examples.setdefault(name, f"partition {partition}, offset {record.offset}")
+            if name not in self._examples:
+                self._examples[name] = f"partition {partition}, offset {record.offset}"
+                naming = (header for header, value in record.headers if value == name.encode())
+                self._origin_headers[name] = next(naming, "")
         if len(self.origins) > _MOST_ORIGINS:
             message = f"the headers in topic {self.topic} name more than {_MOST_ORIGINS:,} origins"
             raise Declined(message, "select fewer dead letters, for example with --header")
 
     def leave_out(self, obstacles: dict[str, str]) -> None:
         """Count the dead letters of these origins as unrouted. `obstacles`: the reason by origin."""
+        absent = sorted(name for name in obstacles if obstacles[name] == ABSENT_ORIGIN and self._origin_headers[name])
+        self.missing_origins = [f"{self._origin_headers[name]}={name}" for name in absent]
         for reason in sorted({*obstacles.values()}):
             names = sorted(name for name in obstacles if obstacles[name] == reason)
             text = f"{reason} ({join_names(names)})"

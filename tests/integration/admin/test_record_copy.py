@@ -251,7 +251,7 @@ def test_a_user_with_few_rights_is_told_which_guarantee_remains(site, node, monk
     site(f"record copy {words} --to 2 -y")
     site(f"{grant} write --transactional-id logctl-copy- --pattern prefixed")
     site(f"{grant} read --group logctl-copy- --pattern prefixed")
-    assert not site.preview(words)["warnings"]
+    assert not site.preview(f"{words} --from 2")["warnings"]
     site(f"record copy {words} --from 2 -y")
     assert site.values(target) == list(range(5))
 

@@ -100,3 +100,23 @@ def test_a_filtered_read_as_a_group_counts_the_records_that_it_passes(logctl, fi
     result = logctl(f"record consume @ --group @ --key key-3 {limit}")
     assert f"moved past {passed} records" in result.err
     assert logctl(hinted(result)).out.split() == list(map(str, range(end)))
+
+
+@pytest.mark.parametrize("other", ["", "--group @", "--key key-*"])
+def test_another_command_for_copied_records_warns_and_names_the_later_records(logctl, fill, copied, other):
+    fill(numbered(6))
+    logctl(f"{COPY} -y")
+    fill(numbered(2, first=6))
+    preview = logctl(f"{COPY} {other} --dry-run")
+    assert "has already copied" in preview.err
+    assert "has already copied" not in logctl(f"{hinted(preview)} -y").err
+    assert copied() == list(range(8))
+
+
+def test_dead_letters_of_a_missing_origin_can_be_sent_later(logctl, fill, copied):
+    origins = [f"{logctl.topic}-{name}".encode() for name in ("gone", "out", "gone")]
+    fill([Stored(0, None, b"%d" % row, [("kafka_dlt-original-topic", name)]) for row, name in enumerate(origins)])
+    command = re.search(r"back with `logctl (.*?)`", logctl("record copy @ --to-origin --group @ -y", 4).err)[1]
+    logctl("topic create @-gone")
+    assert "has already copied" not in logctl(f"{command} -y").err
+    assert (logctl("record consume @-gone").out.split(), copied()) == (["0", "2"], [1])
