@@ -15,6 +15,10 @@ def exact_term(field: str, value: str) -> str:
 
 def hint_for(term: Term) -> str:
     """Return the advice for the first term that has any, or ''."""
+    if isinstance(term, AllOf) and all(isinstance(inner, TextTerm) for inner in term.terms[:2]):
+        first, second = (inner.text for inner in term.terms[:2] if isinstance(inner, TextTerm))
+        if first.endswith(("=", "<", ">")) and (hint := _text_hint(f'{first}"{second}"')):
+            return hint  # the quoted value of a comparison became a text of its own
     if isinstance(term, AllOf | AnyOf):
         return next(filter(None, map(hint_for, term.terms)), "")
     if isinstance(term, TextTerm):
@@ -25,7 +29,7 @@ def hint_for(term: Term) -> str:
 
 
 def _text_hint(text: str) -> str:
-    if found := re.fullmatch(r"\.?([A-Za-z_][\w.]*)\s*(==|!=|>=|<=|=|>|<)\s*(\S.*)", text):
+    if found := re.fullmatch(r"\.?([A-Za-z_][\w.]*)\s*(==|!=|>=|<=|=|>|<)\s*([^=\s].*)", text):
         return f"a JSON field begins with $, as in $.{found[1]}{found[2]}{found[3]}"
     if found := re.fullmatch(r"""([^"']+?) (and|or) ([^"']+)""", text, re.IGNORECASE):
         return f'to combine two texts, quote them: "{found[1]}" {found[2].lower()} "{found[3]}"'

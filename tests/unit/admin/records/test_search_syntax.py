@@ -201,6 +201,7 @@ def test_a_registry_that_does_not_answer_is_an_error(text, monkeypatch):
     ("text", "meant"),
     [
         ("country = Spain", "$.country=Spain"),
+        ('.name == "Bob Lee"', '$.name=="Bob Lee"'),
         ("refund or late", '"refund" or "late"'),
         ("$.d=2026-01-31", "$.d=2026-01-31*"),
     ],
