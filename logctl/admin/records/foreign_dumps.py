@@ -8,12 +8,16 @@ Avro's JSON encoding beside its schema id, or null beside an error.
 from __future__ import annotations
 
 import base64
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
 from logctl.common.errors import UsageError
 
 KCAT_START: Final = b'{"topic":"'
+_REPLACEMENT: Final = "\ufffd"
+_BINARY: Final = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1a\x1c-\x1f\x7f]|\ufffd.{0,3}\ufffd|^\ufffd", re.DOTALL)
+"""Signs of binary data in a string with U+FFFD. Text may have a lone U+FFFD from an earlier conversion."""
 _RENAMED: Final = {"ts": "timestamp", "payload": "value"}
 _USUAL_NAMES: Final = {"key": ("key",), "value": ("value", "payload", "content", "message", "body", "data")}
 
@@ -25,6 +29,21 @@ def is_of_kcat(item: object) -> bool:
         and not item.keys() & {"value", "timestamp"}
         and bool(item.keys() & {"ts", "tstype", "broker", "offset"})
     )
+
+
+def damage_warning(item: Mapping[str, Any], number: int) -> str:
+    """Return a warning if a text tool seems to have replaced bytes of a record of kcat, or else ''."""
+    for name, part in (("key", "key"), ("payload", "value")):
+        data = item.get(name)
+        if f"{part}_schema_id" in item or not isinstance(data, str) or _REPLACEMENT not in data:
+            continue
+        if _BINARY.search(data) and f"{part}_encoding" not in _fields(part, data):  # raw bytes show an intact dump
+            return (
+                f"line {number}: the {part} looks like binary data in which a tool such as jq replaced bytes with "
+                "U+FFFD, so this record and others may be written damaged; load kcat's unchanged output, or export "
+                "the topic with `logctl record consume TOPIC -o json`, which keeps binary data as base64"
+            )
+    return ""
 
 
 def from_kcat(item: Mapping[str, Any], number: int) -> dict[str, Any]:

@@ -20,6 +20,7 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageErro
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.wire.records import Record
 
 NAMED_MAX: Final = 10
 """A message names at most so many keys or partitions."""
@@ -157,26 +158,33 @@ def placement_warning(cluster: Cluster, topic: str, partitioner: str, option: st
 
 def newest_keys(cluster: Cluster, topic: str) -> set[tuple[bytes, int]]:
     """Return some of the newest keys, each with its partition; no key if the topic cannot be read."""
-    deadline, sample = Deadline(_SAMPLE_S), set[tuple[bytes, int]]()
+    sample = newest_records(cluster, topic, Deadline(_SAMPLE_S), _SAMPLED_OFFSETS) or ()
+    return {(record.key, partition) for partition, record in sample if record.key and record.value}
+
+
+def newest_records(cluster: Cluster, topic: str, deadline: Deadline, offsets: int) -> list[tuple[int, Record]] | None:
+    """Return the records at the last `offsets` offsets of some partitions, each after its partition. Return None if
+    reading fails before the first record."""
+    sample: list[tuple[int, Record]] = []
 
     def turn() -> None:
         if deadline.expired:
-            raise Cancelled("the sample of keys took too long")
+            raise Cancelled("the sample of records took too long")
 
     try:
         filled = [
             (place, held) for place, held in held_ranges(cluster, topic, deadline).items() if held.end > held.first
         ]
         chosen = filled[:: len(filled) // (_SAMPLED_PARTITIONS + 1) + 1]
-        spans = {place: Range(max(first, end - _SAMPLED_OFFSETS), end) for place, (first, end) in chosen}
+        spans = {place: Range(max(first, end - offsets), end) for place, (first, end) in chosen}
         if not spans:
             return sample
-        options = ConsumeOptions(at_most=len(spans) * _SAMPLED_OFFSETS, timeout_s=_SAMPLE_S)
+        options = ConsumeOptions(at_most=len(spans) * offsets, timeout_s=deadline.timeout_s)
         consumer = _consumer(cluster, spans, options, deadline)
         consumer.on_turn = turn
         for event in consumer.read():
             if isinstance(event, Delivered):
-                sample |= {(record.key, event.partition) for record in event.records if record.key and record.value}
+                sample += [(event.partition, record) for record in event.records]
     except LogctlError:
-        pass  # the write does not depend on the sample
+        return sample or None  # the write does not depend on the sample
     return sample

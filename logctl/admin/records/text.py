@@ -182,20 +182,26 @@ _MARKED: Final = frozenset(
     f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message", "needs_schema")
 )
 _WHOLE: Final = re.compile(r"-?[0-9]+")
-_ONE_A_LINE: Final = "write one JSON object per line; convert an array with: jq -c '.[]' FILE"
+_OF_ARRAY: Final = "write one JSON object per line; convert an array with: jq -c '.[]' FILE"
+_OF_INDENTED: Final = "write one JSON object per line; convert indented objects with: jq -c . FILE"
 _BLANK_IN_FILES: Final = b" \t\r\x1a"
 """With the mark that ends files of DOS."""
 
 
-def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parsed | None:
+def parse_json(
+    line: bytes, number: int, encoded: Collection[str] = (), warn: Callable[[str], None] | None = None
+) -> Parsed | None:
     """One JSON line of logctl or kcat as a record, None for a blank one.
     `encoded`: the parts that a schema will encode, 'key' and 'value'. Raises UsageError naming line and field."""
     if not line.strip(_BLANK_IN_FILES):
         return None
     item = _loaded(line, number)
     if not isinstance(item, dict):
-        raise UsageError(f"line {number}: a JSON object was expected, with fields like key and value", _ONE_A_LINE)
+        hint = _OF_ARRAY if isinstance(item, list) else "to write each line as a value, leave out --json"
+        raise UsageError(f"line {number}: a JSON object was expected, with fields like key and value", hint)
     if foreign_dumps.is_of_kcat(item):
+        if warn and (warning := foreign_dumps.damage_warning(item, number)):
+            warn(warning)
         item = foreign_dumps.from_kcat(item, number)
         for part in encoded:
             parse_document(item, part, number)
@@ -220,9 +226,11 @@ def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) ->
     return Parsed(record, partition if partition >= 0 else None)
 
 
-def parse_json_as_new(line: bytes, number: int, encoded: Collection[str] = ()) -> Parsed | None:
+def parse_json_as_new(
+    line: bytes, number: int, encoded: Collection[str] = (), warn: Callable[[str], None] | None = None
+) -> Parsed | None:
     """As `parse_json`, without the line's partition and timestamp."""
-    parsed = parse_json(line, number, encoded)
+    parsed = parse_json(line, number, encoded, warn)
     return None if parsed is None else Parsed(parsed.record._replace(timestamp=NO_TIMESTAMP), None)
 
 
@@ -258,7 +266,7 @@ def _loaded(line: bytes, number: int) -> Any:
     except RecursionError:
         raise UsageError(f"line {number} is nested too deeply to be read as JSON") from None
     except ValueError as error:
-        hint = _ONE_A_LINE if line.strip() in (b"{", b"[") else ""
+        hint = {b"{": _OF_INDENTED, b"[": _OF_ARRAY, b"[{": _OF_ARRAY}.get(line.strip(), "")
         raise UsageError(f"line {number} is not JSON: {error}", hint) from None
 
 

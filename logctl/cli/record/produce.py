@@ -231,6 +231,7 @@ def produce_command(
     elif key_separator is not None:
         warn_of_unused(session.front_end.warn, "with --key-separator: each line has its own key", {"--key": key})
     source = source._replace(choice=_partitioner(session, partitioner, partition))
+    source = source._replace(id_warning=None if schemas[1].is_given else _id_warning(session, topic))
     options = _options(session, acks, compression, idempotent)
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)
@@ -255,6 +256,27 @@ def _partitioner(session: Session, name: str | None, partition: int | None) -> P
     if partition is not None and name is not None:
         raise UsageError("--partition cannot be combined with --partitioner", "TOPIC:PARTITION counts as --partition")
     return partitioner_choice(session, name)
+
+
+def _id_warning(session: Session, topic: str) -> Callable[[], str] | None:
+    from logctl.admin.records.schema_evidence import missing_id_warning
+
+    return partial(missing_id_warning, session, topic)
+
+
+def _first_warning_only() -> Callable[[str], None]:
+    """Return a function that shows the first warning that it gets, and drops the others."""
+    from logctl.cli.shell.output import warn
+
+    is_shown = False
+
+    def show(sentence: str) -> None:
+        nonlocal is_shown
+        if not is_shown:
+            is_shown = True
+            warn(sentence)
+
+    return show
 
 
 class _Encoding(NamedTuple):
@@ -483,7 +505,7 @@ def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Par
     from logctl.admin.records.text import parse_json, parse_json_as_new
 
     if shape.json_lines:
-        return partial(parse_json_as_new if shape.as_new else parse_json, encoded=encoded)
+        return partial(parse_json_as_new if shape.as_new else parse_json, encoded=encoded, warn=_first_warning_only())
     if shape.as_new and not shape.csv:
         raise UsageError("--as-new, which ignores the partition and timestamp of input records, needs --json or --csv")
     if shape.reader:

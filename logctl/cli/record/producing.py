@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -14,6 +15,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.key_placement import PartitionerChoice, quoted_key
 from logctl.admin.records.numbers import number_text
+from logctl.admin.records.schema_evidence import may_have_schema_id
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
 from logctl.cli.record import input as intake
 from logctl.cli.record.key_routing import KeyRouter
@@ -29,12 +31,19 @@ from logctl.common.files.text import STDIN, source_name
 
 if TYPE_CHECKING:
     from logctl.cli.record.csv_input import CsvFile
+    from logctl.wire.records import Headers
 
 _RECENT_MS: Final = 60_000
 """Younger timestamps are not worth a request for the topic's retention."""
 _SETTINGS_TIMEOUT_S: Final = 3.0
 _TOMBSTONE_PATIENCE_S: Final = 1.0
 """Held tombstones wait so long for more input, because each search for keys reads the whole topic."""
+_EXPORTS: Final = {
+    "json": rb'\{"topic": ?"[^"]+", ?"partition": ?\d+, ?"offset": ?\d+,.*"key": ?.*"(value|payload)": ?',
+    "csv": rb'"?topic"?([,;\t])"?partition"?\1"?offset"?\1"?timestamp"?\1"?key"?\1"?value\b',
+}
+"""How the first line of an export begins, by the export's format."""
+_EXPORT_START_BYTES: Final = 4096
 
 
 class InputStopped(Exception):
@@ -48,7 +57,8 @@ class Source(NamedTuple):
     """Where records come from and how a line is read. `document`: the lines are text to be understood, and no
     payloads. `encode`: applies the schemas to the record of a line. `parse` None: `plain` reads the lines.
     `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key. `only_line` replaces the files.
-    `csv` makes the reader of a CSV file from the file's name."""
+    `csv` makes the reader of a CSV file from the file's name. `id_warning` returns the warning for values without a
+    schema id; None where none is wanted."""
 
     files: tuple[str, ...]
     parse: Callable[[bytes, int], Parsed | None] | None
@@ -62,6 +72,7 @@ class Source(NamedTuple):
     only_line: bytes | None = None
     csv: Callable[[str], CsvFile] | None = None
     choice: PartitionerChoice = PartitionerChoice()
+    id_warning: Callable[[], str] | None = None
 
     def records(
         self, interrupts: intake.Interrupts, meter: intake.Meter, patience_s: Callable[[], float]
@@ -95,7 +106,7 @@ class Source(NamedTuple):
                     if lines is None:
                         yield None
                         continue
-                    if number == first:
+                    if number == first and not (self.parse is None and _warn_if_export(lines[0], name)):
                         _warn_if_csv(lines[0], self.plain.separator, name)
                     run = self.plain.parse_run(lines) if self.parse is None and self.encode is None else None
                     if run:
@@ -146,6 +157,18 @@ class Source(NamedTuple):
             raise InputStopped(error) from None
         finally:
             yield parsed
+
+
+def _warn_if_export(line: bytes, name: str) -> bool:
+    """Warn if a first line that is read as plain text belongs to an export of records. Return whether it does."""
+    start = line[:_EXPORT_START_BYTES].removeprefix(b"\xef\xbb\xbf")
+    form = next((form for form, pattern in _EXPORTS.items() if re.match(pattern, start)), None)
+    if form is not None:
+        output.warn(
+            f"{source_name(name)} looks like the output of `record consume -o {form}`, but its lines are written as "
+            f"plain text; to load the exported keys, values and headers, give --{form}"
+        )
+    return form is not None
 
 
 def _warn_if_csv(line: bytes, separator: bytes | None, name: str) -> None:
@@ -285,7 +308,7 @@ def _route(
     router: KeyRouter, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
 ) -> int | None:
     """Pass the input to the router, and return the oldest timestamp that was given."""
-    oldest_ms = None
+    oldest_ms, id_warning = None, source.id_warning
     meter = intake.Meter(source.files)
     is_typed = STDIN in source.files and sys.stdin.isatty()  # a progress line would overwrite the typed text
     for records in source.records(interrupts, meter, lambda: _TOMBSTONE_PATIENCE_S if router.is_holding else 0.0):
@@ -293,6 +316,13 @@ def _route(
             router.release()
             producer.flush()
             continue
+        if id_warning is not None and (first := _first_value(records)) is not None:
+            if not may_have_schema_id(*first):
+                producer.flush()  # a request that times out would close the connection of a batch on its way
+                if warning := id_warning():
+                    progress.clear()
+                    output.warn(warning)
+            id_warning = None
         if isinstance(records, LineRun):
             router.add_run(records, source.partition)
             oldest_ms = source.plain.timestamp if source.plain.timestamp >= 0 else None
@@ -306,6 +336,13 @@ def _route(
             read = "" if meter.share is None else f", {meter.share:.0%} of the input read"
             progress.show_line(f"producing: {_count_text(producer)}, {rate:,.0f} records/s{read}")
     return oldest_ms
+
+
+def _first_value(records: LineRun | list[tuple[Parsed, int]]) -> tuple[bytes, Headers] | None:
+    """Return the first value that is not null, with its record's headers."""
+    if isinstance(records, LineRun):
+        return next(((value, records.records.headers) for value in records.records.values if value is not None), None)
+    return next(((record.value, record.headers) for (record, _), _ in records if record.value is not None), None)
 
 
 def _summary(topic: str, tally: Tally, acks: int) -> str:

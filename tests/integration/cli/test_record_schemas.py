@@ -213,7 +213,12 @@ def test_a_registry_that_is_down_ends_the_command(record, registry, topic):
     assert record("consume", topic, "--decode", *down)[:2] == (7, "")
     assert record("consume", topic, *down).code == 0
     done = record("produce", topic, "--json", *down, stdin=f'{{"value": "plain"}}\n{line}\n')
-    assert (done.code, done.err.startswith("1 record acknowledged")) == (7, True)
+    warning, summary, *_ = done.err.splitlines()
+    assert (done.code, warning.endswith("give --encode"), summary.startswith("1 record acknowledged")) == (
+        7,
+        True,
+        True,
+    )
     not_produced = "line 2 of stdin was not produced, because encoding it with a schema failed"
     assert f"{not_produced}: the schema registry cannot be reached" in done.err
 

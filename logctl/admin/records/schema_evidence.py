@@ -1,0 +1,74 @@
+"""Whether the consumers of a topic expect values with a schema id, as far as a short look-up shows."""
+
+from __future__ import annotations
+
+import threading
+from contextlib import suppress
+from typing import Final
+
+from logctl.admin.contexts.session import SILENT, Session
+from logctl.admin.records.key_placement import newest_records
+from logctl.client.deadline import Deadline
+from logctl.common.errors import LogctlError
+from logctl.schemas.codecs.id_headers import id_header
+from logctl.wire.records import Headers
+
+_LOOK_UP_S: Final = 0.5
+_OFFSETS: Final = 3
+"""The last offset of a partition may be a transaction marker or a tombstone."""
+_PREFIX_BYTES: Final = 5
+_NUMBER_BYTES: Final = 8
+
+
+def may_have_schema_id(value: bytes, headers: Headers) -> bool:
+    """Return whether a value begins with a zero byte and an id, or has an id header."""
+    has_prefix = len(value) >= _PREFIX_BYTES and value[0] == 0 and any(value[1:_PREFIX_BYTES])
+    return has_prefix or id_header(headers, "value") is not None
+
+
+def missing_id_warning(session: Session, topic: str) -> str:
+    """Return the warning for values without a schema id; '' if nothing shows in time that the topic needs ids."""
+    deadline = Deadline(_LOOK_UP_S)
+    sample = newest_records(session.cluster, topic, deadline, _OFFSETS)
+    valued = [record for _, record in sample or () if record.value is not None]
+    if valued:
+        newest = max(valued, key=lambda record: (record.timestamp, record.offset))
+        value = newest.value or b""
+        if not may_have_schema_id(b"" if len(value) == _NUMBER_BYTES else value, newest.headers):
+            return ""
+        evidence = f"the newest value of topic {topic} has a schema id"
+    elif sample is not None and _has_subject(session, f"{topic}-value"):
+        evidence = f"the schema registry has the subject {topic}-value"
+    else:
+        return ""
+    return (
+        f"{evidence}, but the input is written without a schema id, so consumers that use the schema registry will "
+        "fail on these records; to encode JSON with the topic's schema, give --encode"
+    )
+
+
+def _has_subject(session: Session, subject: str) -> bool:
+    """Return whether a known registry confirms the subject in time. A thread asks, because a deadline limits neither
+    name resolution nor a login."""
+    from logctl.admin.contexts.service_kinds import KINDS
+    from logctl.admin.contexts.services import find_service
+
+    found = threading.Event()
+
+    def ask() -> None:
+        with suppress(LogctlError, OSError):
+            service = find_service(session._replace(front_end=SILENT, services={}), KINDS["registry"])
+            if service is None:
+                return
+            from logctl.schemas.registry_client import SchemaRegistryClient
+
+            try:
+                if SchemaRegistryClient(service, Deadline(_LOOK_UP_S)).version(subject, -1) is not None:
+                    found.set()
+            finally:
+                service.close()
+
+    thread = threading.Thread(target=ask, name="subject look-up", daemon=True)
+    thread.start()
+    thread.join(_LOOK_UP_S)
+    return found.is_set()
