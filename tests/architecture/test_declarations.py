@@ -45,14 +45,14 @@ def test_no_text_names_a_function_of_a_module():
     assert named == []
 
 
-def test_only_the_protocol_takes_a_computed_name_from_a_module():
-    """The classes of messages have the names of Kafka's specification."""
+def test_only_the_protocol_and_the_users_formats_take_a_computed_name_from_a_module():
+    """The classes of messages have the names of Kafka's specification, and users name their own functions."""
     paths = {
         path
         for path, call in calls_of("getattr")
         if "module" in ast.unparse(call.args[0]) and not isinstance(call.args[1], ast.Constant)
     }
-    assert paths == {"logctl/wire/api.py", "logctl/wire/stored/framing.py"}
+    assert paths == {"logctl/wire/api.py", "logctl/wire/stored/framing.py", "logctl/admin/records/user_functions.py"}
 
 
 def test_each_kind_is_declared_once_and_listed_with_its_module():
