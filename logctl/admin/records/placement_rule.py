@@ -150,7 +150,10 @@ def _kept_doubt(topic: str, target: KeyLayout, source: KeyLayout, option: str) -
     if separated or (target.evident and all(source.misplaced(name, count) for name in target.evident)):
         advice = f"; the topic's keys fit {option}{target.evident[0]}" if target.evident else ""
         return f"topic {topic} places keys in other partitions than the source, but the records keep theirs{advice}"
-    if source.count is None and source.highest < count - 1 and not source.fits_count(count):
+    has_few_keys = count ** min(len(source.sample), _HASHED_KEYS) < _CHANCE_ODDS
+    may_be_narrower = source.highest < count - 1 and not (source.evident and source.fits_count(count))
+    is_confirmed = bool(target.evident) or {*source.sample} <= {*target.sample}
+    if source.count is None and (has_few_keys or may_be_narrower) and not is_confirmed:
         return (
             f"the records keep their partitions, but the input does not show whether its source had {count} partitions "
             f"as topic {topic} has; to place the keys by a hash, give {option}NAME"

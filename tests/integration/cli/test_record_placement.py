@@ -105,3 +105,13 @@ def test_a_stream_that_shows_more_partitions_after_the_sample_is_loaded_whole(
         done.err
     )
     assert len(read(bootstrap, name)) == len(rows)
+
+
+@pytest.mark.parametrize("partition", range(3))
+def test_the_export_of_one_key_warns_unless_the_target_has_the_key_there(
+    logctl: Logctl, name: str, bootstrap: str, partition: int
+) -> None:
+    source = filled(logctl, bootstrap, name, 8, [Stored(partition, b"pol-42", b"v", None, 1000)])
+    target = filled(logctl, bootstrap, f"{name}-test", 3, [])
+    assert "does not show whether its source had 3 partitions" in load(logctl, source, target)
+    assert "warning" not in load(logctl, source, target)
