@@ -11,7 +11,7 @@ import struct
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.records.text import DecodedJson, DecodedNumber, MaskedPayload
+from logctl.admin.records.text import DecodedJson, DecodedNumber, MaskedPayload, Undecodable
 
 if TYPE_CHECKING:
     from logctl.admin.records.json_path import JsonPath
@@ -40,6 +40,10 @@ class DecodedPayload(NamedTuple):
     fault: str = ""
 
 
+class UndecodedText(Undecodable):
+    """Plain text without a schema id that should have been decoded. Filters examine the text as it is stored."""
+
+
 class PayloadDecoder:
     """`schemas`: where schemas come from; without them Avro and Protobuf are bytes like any other. Used by several
     threads."""
@@ -66,7 +70,7 @@ class PayloadDecoder:
     def has_schema(self, data: bytes) -> bool:
         """Whether a schema may describe the bytes; no registry is asked."""
         is_masked_json = isinstance(data, MaskedPayload) and data[:1] in (b"{", b"[")
-        is_stored = not (is_masked_json or isinstance(data, DecodedJson | DecodedNumber))
+        is_stored = not (is_masked_json or isinstance(data, DecodedJson | DecodedNumber | UndecodedText))
         return is_stored and self._schemas is not None and self._schemas.describes(data)
 
     def prefix(self, data: bytes, length: int = _PREFIX_BYTES) -> str:
@@ -90,6 +94,11 @@ class PayloadDecoder:
                 if getattr(data, "id_header", None) is None or data[:1] != b"{":
                     raise  # else JSON may have inherited the header from the record that it was made of
         return loads(data.decode())
+
+    def printed(self, data: bytes) -> str:
+        """Return the compact JSON that --decode prints for data with a schema. Raises ValueError."""
+        assert self._schemas is not None
+        return self._schemas.decode(data).decode()
 
     def exact(self, data: bytes) -> Any:
         """As `structure`, with numbers as they were written, and without names that are given twice."""

@@ -2,8 +2,10 @@
 
 Shell patterns must match the whole of a key or header value, regular expressions anywhere in it. Bytes that are not
 UTF-8 take part as they are: each stands for a character that matches '?' and '.' and nothing else.
+A regular expression also sees a key or value without needless escapes of JSON, and as its schema decodes it.
 
-A filter raises Unexamined for a key or value that should have been decoded, unless another filter rules the record out.
+A filter raises Unexamined for a key or value that should have been decoded and is not plain text, unless another filter
+rules the record out.
 """
 
 from __future__ import annotations
@@ -11,9 +13,12 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.records.decoding import PayloadDecoder, UndecodedText, is_text
+from logctl.admin.records.literal_text import stored_texts
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField
+from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined
 from logctl.admin.records.text import Undecodable
 from logctl.common.errors import UsageError
@@ -28,6 +33,10 @@ Keep = Callable[[Record], bool]
 """Is this record wanted?"""
 
 Matches = Callable[[str], object]
+
+NO_SCHEMAS: Final = PayloadDecoder()
+LONG_BYTES: Final = 8
+"""A number of this size usually begins like a schema id."""
 
 
 class Filters(NamedTuple):
@@ -47,10 +56,10 @@ class Filters(NamedTuple):
     def keys(self) -> Sequence[str]:
         return [self.key] if isinstance(self.key, str) else self.key or ()
 
-    def keep(self) -> Keep | None:
+    def keep(self, decoder: PayloadDecoder = NO_SCHEMAS) -> Keep | None:
         """The filter as a function; None when nothing is filtered. Raises UsageError for an expression that does not
         parse."""
-        tests = list(self._tests())
+        tests = list(self._tests(decoder))
         if not tests:
             if self.inverted:
                 raise UsageError("--invert needs a record filter", "filter by --key, --grep, --header or --tombstones")
@@ -108,15 +117,15 @@ class Filters(NamedTuple):
             if pattern is not None:
                 yield words(option, pattern)
 
-    def _tests(self) -> Iterable[Keep]:
+    def _tests(self, decoder: PayloadDecoder) -> Iterable[Keep]:
         if self.tombstones:
             yield lambda record: record.value is None
         if matchers := list(map(text_matcher, self.keys)):
             yield _of_key(matchers[0] if len(matchers) == 1 else lambda key: any(test(key) for test in matchers))
         if self.key_regex is not None:
-            yield _of_key(_expression("--key-regex", self.key_regex))
+            yield regex_test(_expression("--key-regex", self.key_regex), KEY, decoder)
         if self.value_regex is not None:
-            yield _of_value(_expression("--value-regex", self.value_regex))
+            yield regex_test(_expression("--value-regex", self.value_regex), VALUE, decoder)
         for text in self.headers:
             yield _of_headers(text)
         if self.search is not None:
@@ -172,9 +181,14 @@ def matched_text(data: bytes) -> str:
     return data.decode("utf-8", "surrogateescape")
 
 
-def _examined_text(data: bytes, part: str) -> str:
-    if isinstance(data, Undecodable):
+def check_decoded(data: bytes | None, part: str) -> None:
+    """Raise Unexamined for a key or value that should have been decoded, unless it is plain text."""
+    if isinstance(data, Undecodable) and not isinstance(data, UndecodedText):
         raise Unexamined(f"the {part} was not decoded: {data.reason}")
+
+
+def _examined_text(data: bytes, part: str) -> str:
+    check_decoded(data, part)
     return data.decode("utf-8", "surrogateescape")
 
 
@@ -182,8 +196,31 @@ def _of_key(matches: Matches) -> Keep:
     return lambda record: record.key is not None and bool(matches(_examined_text(record.key, KEY)))
 
 
-def _of_value(matches: Matches) -> Keep:
-    return lambda record: record.value is not None and bool(matches(_examined_text(record.value, VALUE)))
+def regex_test(matches: Matches, part: str, decoder: PayloadDecoder) -> Keep:
+    """Return the test of a regular expression in the key or the value. The test raises Unexamined, and the error of a
+    registry that does not answer. A new view needs its condition in `row_bounds.py` too."""
+
+    def test(record: Record) -> bool:
+        if (data := getattr(record, part)) is None:
+            return False
+        check_decoded(data, part)
+        if any(map(matches, stored_texts(data))):
+            return True
+        if not decoder.has_schema(data := getattr(decoder.described(record), part)):
+            return False
+        try:
+            return bool(matches(decoder.printed(data)))
+        except SchemaUnavailable as error:
+            raise error.cause from None
+        except ValueError as error:
+            if getattr(data, "id_header", None) is None:
+                if len(data) == LONG_BYTES or is_text(data, len(data)):
+                    return False
+            elif data[:1] == b"{" and is_text(data, len(data)):
+                return False  # JSON may have inherited the header from the record that it was made of
+            raise Unexamined(f"the {part} was not decoded: {error}") from None
+
+    return test
 
 
 def _of_headers(text: str) -> Keep:

@@ -50,6 +50,23 @@ def _with_usual_escapes(text: str) -> str:
     return _ESCAPES.sub(lambda escapes: json.dumps(_unescaped(escapes[0]), ensure_ascii=False)[1:-1], text)
 
 
+def stored_texts(data: bytes) -> tuple[str, ...]:
+    """Return the data as it is stored and, if it has escapes that JSON does not require, also without these."""
+    stored = data.decode("utf-8", "surrogateescape")
+    return (stored, _with_usual_escapes(stored)) if "\\u" in stored or "\\/" in stored else (stored,)
+
+
+def printed_texts(data: bytes, decoder: PayloadDecoder) -> Iterator[str]:
+    """Yield the data as --decode prints it, if a schema decodes it. Raises SchemaUnavailable."""
+    if decoder.has_schema(data):
+        try:
+            yield decoder.printed(data)
+        except SchemaUnavailable:
+            raise
+        except ValueError:
+            return
+
+
 def decoded_texts(data: bytes, decoder: PayloadDecoder) -> Iterator[str]:
     """Yield the data as JSON if a schema decodes it. Raises SchemaUnavailable."""
     if decoder.has_schema(data):

@@ -13,6 +13,7 @@ from logctl.admin.contexts.record_settings import listed_words, record_settings
 from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.compared_documents import under_masks
+from logctl.admin.records.decoding import UndecodedText, is_text
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.masks import MASK, has_field_rules, masked_paths
@@ -115,6 +116,14 @@ class RecordReading:
 
     def prepared(self, topic: str, stored: Record) -> Record:
         """Return the record as filters and views see it. Raises the errors of the registry, and UsageError."""
+        record = self._decoded_and_masked(topic, stored)
+        if not (isinstance(record.value, Undecodable) or isinstance(record.key, Undecodable)):
+            return record
+        return record._replace(
+            key=_searchable(stored, record.key, "key"), value=_searchable(stored, record.value, "value")
+        )
+
+    def _decoded_and_masked(self, topic: str, stored: Record) -> Record:
         topic_format, by_schema, guarded = self._topics.get(topic) or self._of(topic)
         record = topic_format.decoded(stored)
         if by_schema:
@@ -251,6 +260,18 @@ def _may_hold_masked_data(stored: bytes | None, decoded: bytes | None, is_set_wi
     if not isinstance(decoded, DecodedJson) or isinstance(decoded.document, dict):
         return False
     return isinstance(decoded.document, str) or not is_set_with_masks
+
+
+def _searchable(stored: Record, shown: bytes | None, part: str) -> bytes | None:
+    """Return an undecodable part as `UndecodedText` if it is plain text without a schema id, and not masked whole."""
+    if not isinstance(shown, Undecodable) or shown == _MASK or id_header(stored.headers, part) is not None:
+        return shown
+    data = getattr(stored, part)
+    if not is_text(data, len(data)):
+        return shown
+    text = UndecodedText(shown)
+    text.reason, text.needs_schema = shown.reason, shown.needs_schema
+    return text
 
 
 def _after_masks(decoded: bytes | None, masked: bytes | None) -> bytes | None:

@@ -51,6 +51,8 @@ if TYPE_CHECKING:
 _UNESCAPED_RUN: Final = re.compile(r'[^][{}:,=\s"/\x00-\x1f\x7f]+')
 """A part of a text that is stored as it is, unless the record has one of _ESCAPES."""
 _ESCAPES: Final = (Needle.exact(b"\\u"), Needle.exact(b"\x7f"))
+_NEEDLESS_ESCAPES: Final = (Needle.exact(b"\\u"), Needle.exact(b"\\/"))
+"""A regular expression also sees a part without these: see `literal_text.stored_texts`."""
 _ID_HEADERS: Final = [Needle.exact(name.encode()) for name in ID_HEADERS.values()]
 _WITH_ID: Final = b"\0\0\0\0\1\0"
 _WITHOUT_ID: Final = Record(0, 0, b"{}", b"{}", ())
@@ -102,6 +104,10 @@ class _Scan:
         """The rows that a view may show with words that they do not contain."""
         return self.with_schema | with_any(_ESCAPES, self.rows)
 
+    @cached_property
+    def with_escapes(self) -> Flags:
+        return with_any(_NEEDLESS_ESCAPES, self.rows)
+
     def parsed(self, part: str) -> ParsedRows:
         if part not in self._parsed:
             self._parsed[part] = self.parsers[part].parse(self.rows, self.parts(part), self.described(part))
@@ -145,7 +151,7 @@ def _test_of(term: Term) -> _Test:
         return _text(term.text)
     if isinstance(term, RegexTerm):
         required = RequiredTexts(literals_of_regex(term.pattern))
-        return lambda scan: Bounds(required.rows(scan.rows) | scan.with_schema, scan.every_row)
+        return lambda scan: Bounds(required.rows(scan.rows) | scan.with_schema | scan.with_escapes, scan.every_row)
     if isinstance(term, TimestampTerm):
         return _timed(term)
     return _whole_part(term) if term.field.path is None else _json_field(term)
@@ -205,7 +211,10 @@ def _whole_part(term: FieldTerm) -> _Test:
     def test(scan: _Scan) -> Bounds:
         rows, parts = scan.rows, scan.parts(part)
         found = rows.flags(parts.row[parts.length == 0 if takes_only_empty else parts.length >= 0])
-        found &= required[0].rows(rows)
+        has_texts = required[0].rows(rows)
+        if term.sign == "~" and term.operand:
+            has_texts = has_texts | scan.with_escapes | scan.described(part)
+        found &= has_texts
         if takes_null:
             found |= scan.nulls(part)
         return Bounds(found & required[1].rows(rows), scan.nulls(part) if fails_only_null else scan.every_row)

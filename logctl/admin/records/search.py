@@ -30,13 +30,14 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from decimal import Decimal, InvalidOperation
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import iso_time
 from logctl.admin.records.compared_documents import compared_document
 from logctl.admin.records.decoding import PayloadDecoder, is_text
-from logctl.admin.records.filters import Keep, matched_text
-from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern
+from logctl.admin.records.filters import LONG_BYTES, NO_SCHEMAS, Keep, check_decoded, matched_text, regex_test
+from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern, printed_texts, stored_texts
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search_hints import exact_term as exact_term
@@ -54,15 +55,12 @@ from logctl.admin.records.search_terms import (
     Unexamined,
 )
 from logctl.admin.records.search_tokens import ORDERS, STRING, SearchText, number_of
-from logctl.admin.records.text import Undecodable
 from logctl.common.patterns import text_matcher
 from logctl.schemas.codecs.codec import NumberText
 from logctl.wire.records import Record
 
-_NO_SCHEMAS: Final = PayloadDecoder()
 COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
 _NO_DOCUMENT: Final = object()
-_LONG_BYTES: Final = 8
 _EPOCH_UNITS: Final = ((1e17, 1e-6), (1e14, 1e-3), (1e11, 1), (1e8, 1000))
 """The least number that counts nanoseconds, microseconds, milliseconds and seconds since 1970, and its unit in ms."""
 
@@ -77,7 +75,7 @@ class RecordSearch:
     """Called with a record, returns whether the record matches. Raises Unexamined, and the error of a schema registry
     that does not answer. `hint`: advice for when nothing matches; may be empty. `marks`: what a view highlights."""
 
-    def __init__(self, tree: Term, decoder: PayloadDecoder = _NO_SCHEMAS) -> None:
+    def __init__(self, tree: Term, decoder: PayloadDecoder = NO_SCHEMAS) -> None:
         self._described = decoder.described
         self._test = _test_of(tree, _Documents(decoder))
         self.tree = tree
@@ -95,7 +93,7 @@ class RecordSearch:
 
 
 def parse_search(
-    text: str, decoder: PayloadDecoder = _NO_SCHEMAS, *, is_unfinished: bool = False, now_ms: int | None = None
+    text: str, decoder: PayloadDecoder = NO_SCHEMAS, *, is_unfinished: bool = False, now_ms: int | None = None
 ) -> RecordSearch | None:
     """Return what the text looks for; None if that is nothing. Raises UsageError for a text that cannot be read.
 
@@ -191,7 +189,7 @@ class _Documents:
         return document
 
     def _parsed(self, data: bytes, part: str) -> Any:
-        _check_decoded(data, part)
+        check_decoded(data, part)
         try:
             return self.decoder.structure(data)
         except SchemaUnavailable:
@@ -206,11 +204,6 @@ class _Documents:
             if data.removeprefix(b"\xef\xbb\xbf").lstrip()[:1] == b"{":
                 raise Unexamined(f"the {part} is not valid JSON") from None
             return _NO_DOCUMENT
-
-
-def _check_decoded(data: bytes | None, part: str) -> None:
-    if isinstance(data, Undecodable):
-        raise Unexamined(f"the {part} was not decoded: {data.reason}")
 
 
 def _test_of(term: Term, documents: _Documents) -> Keep:
@@ -253,9 +246,9 @@ def _anywhere(finds: Keep, documents: _Documents) -> Keep:
     def test(record: Record) -> bool:
         if finds(record):
             return True
-        _check_decoded(record.key, KEY)
-        _check_decoded(value := record.value, VALUE)
-        if value is not None and len(value) != _LONG_BYTES and documents.decoder.has_schema(value):
+        check_decoded(record.key, KEY)
+        check_decoded(value := record.value, VALUE)
+        if value is not None and len(value) != LONG_BYTES and documents.decoder.has_schema(value):
             documents.of(value, VALUE)
         return False
 
@@ -266,7 +259,8 @@ def _matching(pattern: re.Pattern[str], decoder: PayloadDecoder) -> Keep:
     def is_in(data: bytes | None) -> bool:
         if data is None:
             return False
-        return any(pattern.search(text) for text in (matched_text(data), *decoded_texts(data, decoder)))
+        texts = chain(stored_texts(data), decoded_texts(data, decoder), printed_texts(data, decoder))
+        return any(map(pattern.search, texts))
 
     return lambda record: is_in(record.key) or is_in(record.value) or any(is_in(data) for _, data in record.headers)
 
@@ -285,6 +279,13 @@ def _timed(term: TimestampTerm) -> Keep:
 def _compared(term: FieldTerm, documents: _Documents) -> Keep:
     field, path = term.field, term.field.path
     holds = value_test(term)
+    if term.sign == "~" and term.operand and path is None:
+        if field.part != HEADER:
+            return regex_test(re.compile(term.operand, re.DOTALL).search, field.part, documents.decoder)
+        return lambda record: any(
+            name == field.header and value is not None and any(map(holds, stored_texts(value)))
+            for name, value in record.headers
+        )
     if field.part == HEADER:
         return lambda record: any(
             name == field.header and holds(None if value is None else matched_text(value))
@@ -297,7 +298,7 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
         data = data_of(record)
         if path is None:
             if term.operand:
-                _check_decoded(data, field.part)
+                check_decoded(data, field.part)
             return holds(None if data is None else matched_text(data))
         if data is None or (document := document_of(data, field.part)) is _NO_DOCUMENT:
             return False

@@ -24,7 +24,10 @@ if TYPE_CHECKING:
     from logctl.wire.records import Record
 
 SKIP_OPTION: Final = "--skip-unreadable"
-FORMAT_ADVICE: Final = "if the data has another format, name it with --value-format, --schema-file or --registry"
+TOPIC_FORMAT_ADVICE: Final = "the property logctl.format gives each topic its own format"
+FORMAT_ADVICE: Final = (
+    f"if the data has another format, name it with --value-format, --schema-file or --registry; {TOPIC_FORMAT_ADVICE}"
+)
 BINARY_VALUES: Final = "some values are binary, and were searched only as stored bytes, so matches may be missing"
 _PROBED_BYTES: Final = 400
 _EXAMPLES: Final = 3
@@ -52,13 +55,15 @@ class RecordSelection:
             parse_search(search, reading.decoder, is_unfinished=is_unfinished, now_ms=now_ms) if search else None
         )
         self.filters = filters._replace(search=self.search)
-        self.keep = self.filters.keep()
+        self.keep = self.filters.keep(reading.decoder)
         self.tree = self.filters.tree()
         self.binary_warning = ""
         if self.keep is not None and _seeks_text_in_value(self.tree):
             self.keep = partial(self._keep_noting_binary, self.keep)
         self.description = self.filters.description()
-        self._searched_parts = frozenset(_decoded_parts(self.tree, reading.masked is not None))
+        is_masked = reading.masked is not None
+        decoding = self.tree if is_masked else self.filters._replace(key=None).tree()  # --key needs no schema
+        self._searched_parts = frozenset(_decoded_parts(decoding, is_masked))
 
     def _keep_noting_binary(self, keep: Keep, record: Record) -> bool:
         value, decoder = record.value, self.reading.decoder
@@ -111,9 +116,10 @@ def _decoded_parts(term: Term | None, is_masked: bool) -> Iterator[str]:
         for inner in term.terms:
             yield from _decoded_parts(inner, is_masked)
     elif isinstance(term, FieldTerm):
-        if term.field.part != "header" and (is_masked or term.field.path is not None):
+        is_regex = term.sign == "~" and bool(term.operand)
+        if term.field.part != "header" and (is_masked or is_regex or term.field.path is not None):
             yield term.field.part
-    elif isinstance(term, TextTerm) or (is_masked and isinstance(term, RegexTerm)):
+    elif isinstance(term, TextTerm | RegexTerm):
         yield from ("key", "value")
 
 

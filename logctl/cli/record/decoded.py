@@ -13,7 +13,13 @@ from typing import TYPE_CHECKING
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.search_terms import Unexamined
-from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, RecordSelection, UnexaminedRecords
+from logctl.admin.records.selection import (
+    FORMAT_ADVICE,
+    SKIP_OPTION,
+    TOPIC_FORMAT_ADVICE,
+    RecordSelection,
+    UnexaminedRecords,
+)
 from logctl.admin.records.text import Undecodable
 from logctl.common.errors import OperationFailed, PartialFailure
 
@@ -136,4 +142,4 @@ class ReportedSelection:
             raise PartialFailure("; ".join(filter(None, (undecoded, self.unexamined.sentence()))), [], hint)
         if undecoded:
             hint = "-o json prints undecodable keys and values as base64, which `record produce --json` reads"
-            raise PartialFailure(undecoded, [], hint)
+            raise PartialFailure(undecoded, [], f"{hint}; {TOPIC_FORMAT_ADVICE}")

@@ -202,7 +202,7 @@ def test_an_undecodable_record_is_named_and_keeps_its_bytes(logctl, record, regi
     assert read_bytes(record, copy) == stored
     found = record("consume", topic, "--decode", "--grep", '"n":2')
     assert found[:2] == (4, '{"n":2}\n')
-    assert f"error: 3 records could not be examined: {topic}:0 offset 1 (the value was not decoded" in found.err
+    assert f"error: 1 record could not be decoded; 2 records could not be examined: {topic}:0 offset 2 (" in found.err
     assert record("consume", topic, "--decode", "-n", "1") == (0, '{"n":1}\n', "")
 
 

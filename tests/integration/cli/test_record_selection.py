@@ -60,7 +60,25 @@ def test_a_copy_decodes_for_its_filters_as_consume_does(record, registry, avro, 
     assert record("consume", target, *by_rule).out == GERMAN + "\n"
 
 
-@pytest.mark.parametrize("options", [SEARCH, (*SEARCH, "--invert"), ("--grep", "DE", "-X", "logctl.mask=value:$.card")])
+def test_grep_finds_decoded_values_without_decode(record, registry, avro, target):
+    options = "--grep", '"country":"DE', "--registry", registry.url
+    assert record("consume", avro, *options, "--format", "%o ")[:2] == (0, "0 ")
+    assert record("copy", avro, target, *options, "-y").code == 0
+    assert record("consume", target, "--decode", "--registry", registry.url).out == GERMAN + "\n"
+
+
+def test_decoding_keeps_the_matches_of_a_json_topic(record, registry, avro, target):
+    record("produce", target, stdin=lines([GERMAN, SPANISH]))
+    done = record("consume", target, avro, *SEARCH, "--decode", "--registry", registry.url)
+    assert (done.code, done.out.split(), "examined" in done.err) == (4, [GERMAN, GERMAN], False)
+    assert "2 records could not be decoded" in done.err
+    assert "logctl.format" in done.err
+
+
+@pytest.mark.parametrize(
+    "options",
+    [SEARCH, (*SEARCH, "--invert"), ("--grep", "country"), ("--grep", "DE", "-X", "logctl.mask=value:$.card")],
+)
 def test_no_group_moves_while_the_registry_is_down(record, avro, target, options):
     down = "--registry", f"http://127.0.0.1:{free_port()}", "--timeout", "1s", "--group", avro
     for command in (("copy", avro, target, "-y"), ("consume", avro)):

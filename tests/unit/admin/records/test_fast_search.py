@@ -26,6 +26,7 @@ from logctl.admin.records.search_terms import (
     TimestampTerm,
     Unexamined,
 )
+from logctl.admin.records.text import DecodedJson
 from logctl.client.consuming.span_reader import Prefilter
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
@@ -56,6 +57,7 @@ TEXTS = [
 FIELDS = ["$.a", "$.a", "$.b", "$.a.b", "$.b.a", "$.a[0]", "$.a[*].b", "$..b", "$.*", "$", "$['é']", "key:$.a"]
 FIELDS += ["key", "value", "header:h"]
 PATTERNS = ["kiss", "^k.ss$", "(?i)müller", "ki(ss|t)", "(ki)?100", "[k]iss", "decoded", "a/b|7", "(?:οδος)", ""]
+PATTERNS += ["Müller", "a/b", "東京", "\U00010400", '"b":"printed"']
 
 
 class OneSchema(RecordSchemas):
@@ -67,6 +69,10 @@ class OneSchema(RecordSchemas):
         if data[:5] != b"\0\0\0\0\1" and getattr(data, "id_header", None) is None:
             raise ValueError("no such schema")
         return {"a": 100, "b": "decoded"}
+
+    def decode(self, data: bytes, *, avro_json: bool = False) -> DecodedJson:
+        self.readable(data)
+        return DecodedJson(b'{"a":100,"b":"printed"}')
 
 
 def json_string(chance: random.Random, text: str) -> str:
@@ -158,7 +164,10 @@ def test_every_text_is_found_in_every_spelling() -> None:
     spellings = [text for word in WORDS for text in (word, json.dumps(word), json.dumps(word, ensure_ascii=False))]
     records = [NewRecord(None, value) for value in (*map(str.encode, spellings), *BINARY, b'"a\\/b"')]
     records += [NewRecord(None, None, (("h", value),)) for value in (None, *BINARY)]
-    check(batches_of(records), list(map(TextTerm, TEXTS)), PayloadDecoder(OneSchema()))
+    records += [NewRecord(value, None, (("h", value),)) for value in (*BINARY, rb'"M\u00fcller a\/b"')]
+    terms: list[Term] = [*map(TextTerm, TEXTS), *map(RegexTerm, PATTERNS)]
+    terms += [FieldTerm(name, parse_field(name), "~", text) for name in FIELDS[-3:] for text in PATTERNS]
+    check(batches_of(records), terms, PayloadDecoder(OneSchema()))
 
 
 @pytest.mark.parametrize("others", [[], BROKEN], ids=["only numbers", "with broken JSON"])

@@ -7,6 +7,7 @@ import pytest
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.records.filters import Filters
 from logctl.admin.records.reading import DecodingChoice, RecordReading
+from logctl.admin.records.search_terms import Unexamined
 from logctl.admin.records.selection import RecordSelection
 from logctl.schemas.codecs.schema_files import codecs_of_file
 from logctl.wire.records import Record
@@ -91,3 +92,36 @@ def test_a_text_search_warns_of_binary_values(filters, search, value, warns):
     selection = RecordSelection(reading_of(), filters, search)
     selection.selected("t", Record(0, 0, None, value, ()))
     assert ("--value-format" in selection.binary_warning) == warns
+
+
+@pytest.mark.parametrize("masks", [(), (MASKED,)])
+def test_regular_expressions_see_the_json_that_decoding_prints(tmp_path, masks):
+    reading, values = topic(tmp_path / "o.avsc", AVRO, TOTALS, *masks, parts=())
+    record, pasted = Record(0, 0, values[0], values[0], ()), '"total":"10.9'
+    for filters in (Filters(value_regex=pasted), Filters(key_regex=pasted)):
+        assert RecordSelection(reading, filters).selected("t", record)
+        assert not RecordSelection(reading, filters._replace(inverted=True)).selected("t", record)
+    assert found(reading, values, "value~total.:.10") == found(reading, values, "re:total.:.10") == [0]
+    assert found(reading, values, "value~4711") == ([] if masks else [0, 1])
+    if not masks:
+        with pytest.raises(Unexamined):
+            found(reading, [b"\xff"], "value~total")
+
+
+@pytest.mark.parametrize("search", ["re:müller/", "value~Müller/"])
+def test_regular_expressions_see_through_escapes(search):
+    values = [rb'"M\u00fcller/"', '"Müller\\/"'.encode(), rb'"M\\u00fcller/"']
+    assert found(reading_of(), values, search) == [0, 1]
+    assert found(reading_of(), values, "value~u00fc") == [0, 2]
+
+
+@pytest.mark.parametrize("masks", [(), (MASKED,)])
+@pytest.mark.parametrize("choice", [DecodingChoice(parts=("value",)), DecodingChoice({"value": "cbor"})])
+def test_plain_json_that_was_not_decoded_is_searched_as_stored(choice, masks):
+    reading = RecordReading(ClusterTarget(properties=masks), ConnectionSettings(()), choice)
+    values = [b'{"no":1,"card_number":"4711"}', b'{"no":2}']
+    assert found(reading, values, "$.no = 1") == found(reading, values, "not value~2") == [0]
+    assert found(reading, values, "4711") == ([] if masks else [0])
+    for value, headers in ((b"\0\0\0\0\7x", ()), (b"{no", (("__value_schema_id", b"\0\0\0\0\7"),))):
+        with pytest.raises(Unexamined):
+            RecordSelection(reading, Filters(value_regex="z")).selected("t", Record(0, 0, None, value, headers))
