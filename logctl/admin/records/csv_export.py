@@ -1,7 +1,9 @@
 """Records as rows of CSV, as `record consume -o csv` writes them and `record produce --csv` reads them.
 
-The cells are made for people: null and empty look alike, binary data is base64, and headers are joined by commas. The
-last column, `exact`, is empty where the plain reading is right: an empty key is null, all other cells are text, and
+The cells are made for people: null and empty look alike, data with a zero byte or invalid UTF-8 is base64, and headers
+are joined by commas.
+
+The last column, `exact`, is empty where the plain reading is right: an empty key is null, all other cells are text, and
 headers are split at commas. Otherwise `exact` is a JSON object with fields of a JSON record (see `text`): the markers
 of encodings and schemas, `"value": null`, `"key": ""`, or the list of headers. Two fields are its own: "json" lists the
 cells that hold a JSON document, and "null" is the text that stands for null in the row's cells.
@@ -36,7 +38,7 @@ def as_csv(null: bytes, forms: text.Forms) -> text.Writer:
         exact: dict[str, Any] = {}
         key = _part_cell("key", record.key, forms.key, null_text, exact)
         value = _part_cell("value", record.value, forms.value, null_text, exact)
-        listed = [{"key": name, **text.text_fields("value", data)} for name, data in record.headers]
+        listed = [_header_fields(name, data) for name, data in record.headers]
         headers = headers_cell(listed, null_text)
         if listed and split_headers(headers) != listed:
             exact["headers"] = listed
@@ -51,6 +53,10 @@ def as_csv(null: bytes, forms: text.Forms) -> text.Writer:
     return line
 
 
+def _header_fields(name: str, data: bytes | None) -> dict[str, Any]:
+    return {"key": name, **text.text_fields("value", data, "base64" if data and 0 in data else "string")}
+
+
 def _part_cell(name: str, data: bytes | None, form: str, null: str, exact: dict[str, Any]) -> str:
     """Return the cell of a key or value, and add to `exact` what the cell does not show."""
     if data is None:
@@ -60,7 +66,10 @@ def _part_cell(name: str, data: bytes | None, form: str, null: str, exact: dict[
     encoding = form if form in ("hex", "base64") else ""
     try:
         cell = text.in_form(data, form).decode()
+        is_binary = "\0" in cell
     except UnicodeDecodeError:
+        is_binary = True
+    if is_binary:
         cell, encoding = base64.b64encode(data).decode(), "base64"
     if type(data) is not bytes or form == "json":
         fields = text.text_fields(name, data, form)
