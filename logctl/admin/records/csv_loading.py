@@ -169,7 +169,7 @@ class Export(Table):
             self._set_nulls(item, line)
         exact = _exact_fields(cells[EXACT_TITLE], shown, line) if cells.get(EXACT_TITLE) else {}
         documents = exact.pop("json", [])
-        item |= exact
+        item |= exact | {"topic": unmarked(cells.get("topic", ""))}
         for part in ("key", "value"):
             if part in documents:
                 item[part] = text.document_of(shown[part], f"line {line}: the {part}")

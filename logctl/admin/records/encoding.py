@@ -171,4 +171,8 @@ class PartEncoder:
         try:
             return encoder.encoded(record, self._part, getattr(data, "message", ""))
         except ValueError as error:
-            raise UsageError(encoder.misfit(self._part, error), where=f"line {number}") from None
+            flag = "--encode" if self._part == "value" else "--encode-key"
+            hint = f"if the line's schema id comes from another registry, give {flag} to use the topic's schema"
+            raise UsageError(
+                encoder.misfit(self._part, error), "" if self.chosen else hint, where=f"line {number}"
+            ) from None

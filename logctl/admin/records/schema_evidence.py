@@ -50,14 +50,13 @@ def missing_id_warning(session: Session, topic: str) -> str:
 def _has_subject(session: Session, subject: str) -> bool:
     """Return whether a known registry confirms the subject in time. A thread asks, because a deadline limits neither
     name resolution nor a login."""
-    from logctl.admin.contexts.service_kinds import KINDS
-    from logctl.admin.contexts.services import find_service
+    from logctl.admin.records.record_view import find_registry
 
     found = threading.Event()
 
     def ask() -> None:
         with suppress(LogctlError, OSError):
-            service = find_service(session._replace(front_end=SILENT, services={}), KINDS["registry"])
+            service = find_registry(session._replace(front_end=SILENT, services={}))
             if service is None:
                 return
             from logctl.schemas.registry_client import SchemaRegistryClient
@@ -68,7 +67,7 @@ def _has_subject(session: Session, subject: str) -> bool:
             finally:
                 service.close()
 
-    thread = threading.Thread(target=ask, name="subject look-up", daemon=True)
+    thread = threading.Thread(target=ask, name="look-up of a subject", daemon=True)
     thread.start()
     thread.join(_LOOK_UP_S)
     return found.is_set()

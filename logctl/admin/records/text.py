@@ -208,8 +208,12 @@ def parse_json(
     return record_of(item, number, encoded)
 
 
+class _Exported(Parsed):
+    source_topic = ""
+
+
 def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) -> Parsed:
-    """The record of a line's fields. "topic", "offset" and "delivery_count" are ignored. Raises UsageError."""
+    """The record of a line, with its "topic" as `source_topic` and without offset or count. Raises UsageError."""
     strange = sorted(item.keys() - _FIELDS - _MARKED)
     if strange:
         hint = f"valid fields: {', '.join(sorted(_FIELDS))}; {foreign_dumps.conversion_hint(item)}"
@@ -223,15 +227,20 @@ def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) ->
     partition = _number_of(item, "partition", number, -1)
     if "value" not in item:
         raise UsageError(f"line {number}: the JSON record has no field 'value'", 'for a tombstone write "value": null')
-    return Parsed(record, partition if partition >= 0 else None)
+    parsed = _Exported(record, partition if partition >= 0 else None)
+    parsed.source_topic = str(item.get("topic") or "")
+    return parsed
 
 
 def parse_json_as_new(
     line: bytes, number: int, encoded: Collection[str] = (), warn: Callable[[str], None] | None = None
 ) -> Parsed | None:
     """As `parse_json`, without the line's partition and timestamp."""
-    parsed = parse_json(line, number, encoded, warn)
-    return None if parsed is None else Parsed(parsed.record._replace(timestamp=NO_TIMESTAMP), None)
+    if (parsed := parse_json(line, number, encoded, warn)) is None:
+        return None
+    fresh = _Exported(parsed.record._replace(timestamp=NO_TIMESTAMP), None)
+    fresh.source_topic = getattr(parsed, "source_topic", "")
+    return fresh
 
 
 def document_of(text: str, subject: str, hint: str = "") -> Any:

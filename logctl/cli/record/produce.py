@@ -234,7 +234,8 @@ def produce_command(
     source = source._replace(id_warning=None if schemas[1].is_given else _id_warning(session, topic))
     options = _options(session, acks, compression, idempotent)
     transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
-    return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)
+    source = _with_id_check(session, topic, _with_encoders(session, topic, source, encoding), encoding)
+    return _write(session, topic, options, source, *transaction)
 
 
 def _destination_and_files(
@@ -330,6 +331,23 @@ def _with_encoders(session: Session, topic: str, source: Source, encoding: _Enco
 
     key_format = forms.get("key", "string")
     return source._replace(encode=encode, key_format=key_format if key_format in NUMBER_FORMATS else "string")
+
+
+def _with_id_check(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
+    """Return the source with a check of the schema ids that JSON or CSV records bring with them."""
+    if not encoding.is_json or (encode := source.encode) is None:
+        return source
+    from logctl.admin.records.loaded_ids import LoadedIds
+    from logctl.cli.shell.output import note
+
+    ids = LoadedIds(session, topic, [flags.part for flags in encoding.schemas if not flags.is_given], note)
+
+    def checked(parsed: Parsed, line: int) -> Parsed:
+        encoded = encode(parsed, line)
+        ids.check(encoded.record, getattr(parsed, "source_topic", ""))
+        return encoded
+
+    return source._replace(encode=checked)
 
 
 def _with_formats(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:

@@ -64,3 +64,72 @@ def test_a_dump_of_kcat_with_replaced_bytes(logctl, topic):
 @pytest.mark.parametrize(("document", "hint"), [({"value": 1}, "jq -c . FILE"), ([{"value": 1}], "jq -c '.[]' FILE")])
 def test_the_hint_for_indented_json(logctl, topic, document, hint):
     assert hint in logctl("record", "produce", topic, "--json", stdin=json.dumps(document, indent=2)).err
+
+
+def _record_schema(field):
+    return {"type": "record", "name": field.title(), "fields": [{"name": field, "type": "string"}]}
+
+
+@pytest.mark.parametrize("form", ["json", "csv"])
+def test_an_export_with_the_ids_of_another_registry(logctl, topic, form):
+    with running_registry("NONE") as source, running_registry("NONE") as target:
+        source.register(f"{topic}-value", _record_schema("holder"))
+        target.register("cars-value", _record_schema("plate"))
+        target.register(f"{topic}-value", _record_schema("holder"))
+        old, new = ({"LOGCTL_REGISTRY_URL": registry.url} for registry in (source, target))
+        logctl("record", "produce", topic, "--encode", stdin='{"holder": "Anna"}\n' * 2, env=old)
+        raw, decoded = (
+            logctl("record", "consume", topic, "-o", form, *more, env=old).out for more in ([], ["--decode"])
+        )
+        load = "record", "produce", topic, f"--{form}"
+        assert "schema id" not in logctl(*load, stdin=raw, env=old).err
+        done = logctl(*load, stdin=raw, env=new)
+        assert (done.code, done.err.count(f"no version of subject {topic}-value"), "--decode" in done.err) == (
+            0,
+            1,
+            True,
+        )
+        assert "--encode" in logctl(*load, stdin=decoded, env=new).err
+        done = logctl(*load, stdin=decoded.replace("holder", "plate"), env=new)
+        assert (done.code, done.err.count("no version of subject")) == (0, 1)
+        done = logctl(*load, "--encode", stdin=decoded, env=new)
+        assert (done.code, "schema id" in done.err) == (0, False)
+        last = logctl("record", "consume", topic, "--decode", "-o", "json", env=new).out.splitlines()[-1]
+        assert (json.loads(last)["value"], json.loads(last)["value_schema_id"]) == ({"holder": "Anna"}, 2)
+
+
+def test_which_schema_ids_of_a_load_are_reported(logctl, topic):
+    with running_registry("NONE") as registry:
+        registry.register("cars-value", _record_schema("plate"))
+        registry.register(f"{topic}-value", _record_schema("holder"))
+        for line, expected in [
+            (FRAMED, "has no schema with the id 7"),
+            ({"value": "x", "headers": [ID_HEADER]}, "has no schema with the id 7"),
+            ({"key": "\0\0\0\0\7x", "value": None}, "--encode-key"),
+            ({"value": "\0\0\0\0\2\x7e"}, "does not decode"),
+            ({"value": "\0\0\0\0\1\4Al"}, "no version of subject"),
+            ({"topic": "cars", "value": "\0\0\0\0\1\2A"}, ""),
+            ({"key": "1700000000000", "key_encoding": "long", "value": None}, ""),
+        ]:
+            env = {"LOGCTL_REGISTRY_URL": registry.url}
+            done = logctl("record", "produce", topic, "--json", stdin=json.dumps(line), env=env)
+            assert (done.code, expected in done.err, "--decode" in done.err) == (0, True, bool(expected)), line
+
+
+def test_schema_ids_that_cannot_be_checked(logctl, topic):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        for env in ({}, {"LOGCTL_REGISTRY_URL": f"http://127.0.0.1:{closed.getsockname()[1]}"}):
+            done = logctl("record", "produce", topic, "--json", stdin=f"{json.dumps(FRAMED)}\n" * 2, env=env)
+            assert (done.code, done.err.count("were not checked")) == (0, 1)
+
+
+def test_zero_bytes_in_a_csv_export(logctl, topic):
+    record = {"key": "\0\1", "value": "a\0", "headers": [{"key": "attempts", "value": "\0\0\0\3"}]}
+    logctl("record", "produce", topic, "--json", stdin=json.dumps(record))
+    export = logctl("record", "consume", topic, "-o", "csv").out
+    assert "\0" not in export
+    for text in (export, "key,value,headers,exact\n\0\1,a\0,attempts=\0\0\0\3,\n"):
+        assert logctl("record", "produce", topic, "--csv", stdin=text).code == 0
+    loaded = map(json.loads, logctl("record", "consume", topic, "-o", "json").out.splitlines())
+    assert [{name: item[name] for name in record} for item in loaded] == [record] * 3

@@ -1,0 +1,138 @@
+"""The check of the schema ids in loaded records against the target's registry.
+
+An id has a meaning only in the registry that assigned it, so the ids of an export can select unrelated schemas.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, Final, NamedTuple
+from uuid import UUID
+
+from logctl.admin.contexts.session import Session
+from logctl.client.deadline import Deadline
+from logctl.common.errors import LogctlError
+from logctl.schemas.codecs.id_headers import HeaderId, id_header
+from logctl.wire.records import NewRecord
+
+if TYPE_CHECKING:
+    from logctl.schemas.registry_client import SchemaRegistryClient
+    from logctl.security.http_json import JsonService
+
+_IDS_MAX: Final = 20
+_LOOK_UP_S: Final = 3.0
+_PREFIX_BYTES: Final = 5
+_NUMBER_BYTES: Final = 8
+
+
+class _Use(NamedTuple):
+    """A schema id of a 'key' or 'value'. `is_doubtful`: the bytes may as well be a number or other binary data."""
+
+    part: str
+    schema: int | UUID
+    is_doubtful: bool
+
+
+class LoadedIds:
+    """Checks each schema id of the `parts` once, with its first record. No failure of the registry is raised."""
+
+    def __init__(self, session: Session, topic: str, parts: Collection[str], note: Callable[[str], None]) -> None:
+        self._session, self._topic, self._parts, self._note = session, topic, parts, note
+        self._seen: dict[bool, set[_Use]] = {False: set(), True: set()}
+        self._obstacle = ""
+
+    def check(self, record: NewRecord, source_topic: str) -> None:
+        """Warn of the record's ids that do not fit the registry. `source_topic`: the exported topic, or ''."""
+        for part in self._parts:
+            if (found := _use_of(record, part)) is None:
+                continue
+            use, payload = found
+            seen = self._seen[use.is_doubtful]
+            if use in seen or len(seen) > _IDS_MAX:
+                continue
+            seen.add(use)
+            if len(seen) > _IDS_MAX:
+                if not use.is_doubtful and not self._obstacle:
+                    self._note(f"only the first {_IDS_MAX} schema ids of the input were checked")
+                continue
+            if not self._obstacle and (fault := self._ask(use, payload, source_topic)):
+                self._session.front_end.warn(
+                    f"the input has {part}s with the schema id {use.schema}, but {fault}; if the id comes from another "
+                    "registry, consumers will misread these records or fail: export with `record consume --decode`, "
+                    f"and load with {'--encode' if part == 'value' else '--encode-key'}"
+                )
+            if self._obstacle and not use.is_doubtful:
+                self._note(f"the schema ids of the input were not checked: {self._obstacle}")
+                self._parts = ()
+                return
+
+    def _ask(self, use: _Use, payload: bytes, source_topic: str) -> str:
+        """Return the fault of an id, or '', and set `_obstacle` if there is no answer. A thread asks, because a
+        deadline limits neither name resolution nor a login."""
+        from logctl.admin.records.record_view import find_registry
+
+        try:
+            service = find_registry(self._session.renewed()._replace(services={}))
+        except LogctlError as error:
+            self._obstacle = error.message
+            return ""
+        if service is None:
+            self._obstacle = "no schema registry is known; --registry URL names the target's registry"
+            return ""
+        answers: list[tuple[str, str]] = []
+
+        def ask(service: JsonService) -> None:
+            from logctl.schemas.registry_client import SchemaRegistryClient
+
+            try:
+                registry = SchemaRegistryClient(service, Deadline(_LOOK_UP_S))
+                answers.append((_fault(registry, use, payload, self._topic, source_topic), ""))
+            except (LogctlError, OSError) as error:
+                answers.append(("", error.message if isinstance(error, LogctlError) else str(error)))
+            finally:
+                service.close()
+
+        thread = threading.Thread(target=ask, args=(service,), name="schema id look-up", daemon=True)
+        thread.start()
+        thread.join(_LOOK_UP_S)
+        fault, self._obstacle = answers[0] if answers else ("", "the schema registry did not answer in time")
+        return fault
+
+
+def _use_of(record: NewRecord, part: str) -> tuple[_Use, bytes] | None:
+    """Return the schema id of a key or value and the payload for its codec; None without an id."""
+    data = record.key if part == "key" else record.value
+    if data is None:
+        return None
+    if record.headers and (header := id_header(record.headers, part)) is not None:
+        try:
+            schema, indexes = HeaderId.parse(header)
+        except ValueError:
+            return None
+        return _Use(part, schema, False), indexes + data
+    if len(data) < _PREFIX_BYTES or data[0] or not (schema := int.from_bytes(data[1:_PREFIX_BYTES])):
+        return None
+    return _Use(part, schema, len(data) == _NUMBER_BYTES or data[1] != 0), data[_PREFIX_BYTES:]
+
+
+def _fault(registry: SchemaRegistryClient, use: _Use, payload: bytes, topic: str, source_topic: str) -> str:
+    """Return why the id does not fit the registry, or ''. A doubtful id counts only if the topic has a subject. An id
+    of the exported topic's subject comes from this registry. Raises the errors of the registry's client."""
+    from logctl.admin.records.schemas import compile_codec, decodes
+
+    subject = f"{topic}-{use.part}"
+    has_subject = bool(registry.versions(subject))
+    if use.is_doubtful and not has_subject:
+        return ""
+    number = registry.id_of_guid(str(use.schema)) if isinstance(use.schema, UUID) else use.schema
+    source = registry.schema(number) if number is not None and number < 1 << 31 else None
+    if number is None or source is None:
+        return "" if use.is_doubtful else f"the schema registry has no schema with the id {use.schema}"
+    registered = compile_codec(registry, number, source)
+    if not registered.has_rules and not decodes(registered.codec, payload):
+        return f"the first such {use.part} does not decode with the registry's schema of that id"
+    subjects = dict.fromkeys(f"{name}-{use.part}" for name in (topic, source_topic) if name)
+    if has_subject and not any(registry.lookup(name, source, deleted=True) for name in subjects):
+        return f"the registry's schema of that id is no version of subject {subject}"
+    return ""
