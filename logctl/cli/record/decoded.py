@@ -1,7 +1,8 @@
 """Reports the records of `record consume` that could not be decoded, or that the filters could not examine.
 
 A key or value that cannot be decoded is reported with its partition and offset, also when a filter leaves its record
-out. A record that cannot be examined is not printed, so a group stops before that record unless it may be skipped.
+out. Among several topics, plain text is reported once per topic, since a pattern often takes in topics without schemas.
+A record that cannot be examined is not printed, so a group stops before that record unless it may be skipped.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.decoding import UndecodedText
 from logctl.admin.records.search_terms import Unexamined
 from logctl.admin.records.selection import (
     FORMAT_ADVICE,
@@ -48,10 +50,13 @@ class ReportedSelection:
         """The offset and the reason of each unexamined record since the last event."""
         self._failures = 0
         self._has_warned_of_binary = False
+        self._reads_several_topics = False
+        self._plain_topics: set[str] = set()
 
     def applied_to(self, options: ConsumeOptions, topics: Sequence[str]) -> ConsumeOptions:
         """Return the options with the decoding and the filters."""
         selection, keep = self.selection, self.selection.keep
+        self._reads_several_topics = len(topics) > 1 or options.wants_topic is not None
         may_get_format = options.wants_topic is not None and selection.reading.rules
         is_plain = not may_get_format and all(map(selection.is_plain, topics))
         options = options._replace(prepare_in=None if is_plain else selection.prepared)
@@ -113,16 +118,24 @@ class ReportedSelection:
             return binary
         records, self._left_out = [*event.records, *self._left_out], []
         found = sorted(
-            (record.offset, part, data.reason)
+            (record.offset, part, data.reason, self._reads_several_topics and isinstance(data, UndecodedText))
             for record in records
             for part in ("key", "value")
             if isinstance(data := getattr(record, part), Undecodable)
         )
-        self._failures += len({offset for offset, _, _ in found})
-        return [*binary, *reading.new_warnings()] + [
-            f"topic {event.topic}, partition {event.partition}, offset {offset}: the {part} was not decoded: {reason}"
-            for offset, part, reason in found
-        ]
+        self._failures += len({offset for offset, *_ in found})
+        warnings = [*binary, *reading.new_warnings()]
+        for offset, part, reason, is_plain in found:
+            place = f"partition {event.partition}, offset {offset}"
+            if not is_plain:
+                warnings.append(f"topic {event.topic}, {place}: the {part} was not decoded: {reason}")
+            elif event.topic not in self._plain_topics:
+                self._plain_topics.add(event.topic)
+                warnings.append(
+                    f"topic {event.topic} has plain text without a schema id, first in the {part} at {place}; "
+                    "such text is searched and printed as it is stored"
+                )
+        return warnings
 
     def passed_warnings(self, target: ClusterTarget) -> Iterator[str]:
         """Yield, for each topic, how many records the group has passed unprinted, and the command that reads them."""

@@ -73,6 +73,7 @@ def test_decoding_keeps_the_matches_of_a_json_topic(record, registry, avro, targ
     assert (done.code, done.out.split(), "examined" in done.err) == (4, [GERMAN, GERMAN], False)
     assert "2 records could not be decoded" in done.err
     assert "logctl.format" in done.err
+    assert (done.err.count("was not decoded"), done.err.count(f"topic {target} has plain text")) == (0, 1)
 
 
 @pytest.mark.parametrize(
