@@ -84,7 +84,7 @@ def parse_position(text: str) -> Position:
         raise UsageError(
             f"{text!r} is not a position in a partition",
             "for a position in a partition, write beginning, end, an offset, -N for the last N records, or a time "
-            "like 2026-01-31T12:00:00Z or '10m ago'",
+            "like 2026-01-31T12:00:00Z, 22:00 or '10m ago'",
         ) from None
 
 
