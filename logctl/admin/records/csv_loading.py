@@ -26,7 +26,7 @@ _HEADER_HINT: Final = "the first row must name the columns: remove titles and no
 
 class CsvOptions(NamedTuple):
     """`json_columns`: the columns whose cells are JSON. `null`: the text of a cell that stands for null. `encoded`: the
-    parts that a schema will encode. `as_new`: an export's partitions and timestamps are not read."""
+    parts that a schema will encode. `as_new`: an export's invalid partitions and timestamps are left out."""
 
     key_column: str | None = None
     json_columns: tuple[str, ...] = ()
@@ -175,9 +175,12 @@ class Export(Table):
                 item[part] = text.document_of(shown[part], f"line {line}: the {part}")
             elif part in self._options.encoded:
                 text.parse_document(item, part, line)
-        if not self._options.as_new:
-            item["partition"] = _partition(cells.get("partition", "").strip(), line)
-            item["timestamp"] = _timestamp(cells.get("timestamp", "").strip(), line)
+        for name, read in (("partition", _partition), ("timestamp", _timestamp)):
+            try:
+                item[name] = read(cells.get(name, "").strip(), line)
+            except UsageError:
+                if not self._options.as_new:
+                    raise
         return text.record_of(item, line, self._options.encoded)
 
     def _set_nulls(self, item: dict[str, Any], line: int) -> None:

@@ -31,19 +31,19 @@ def is_of_kcat(item: object) -> bool:
     )
 
 
-def damage_warning(item: Mapping[str, Any], number: int) -> str:
-    """Return a warning if a text tool seems to have replaced bytes of a record of kcat, or else ''."""
+def _check_intact(item: Mapping[str, Any], number: int) -> None:
+    """Raise UsageError if a text tool seems to have replaced bytes of a record of kcat."""
     for name, part in (("key", "key"), ("payload", "value")):
         data = item.get(name)
         if f"{part}_schema_id" in item or not isinstance(data, str) or _REPLACEMENT not in data:
             continue
         if _BINARY.search(data) and f"{part}_encoding" not in _fields(part, data):  # raw bytes show an intact dump
-            return (
+            raise UsageError(
                 f"line {number}: the {part} looks like binary data in which a tool such as jq replaced bytes with "
-                "U+FFFD, so this record and others may be written damaged; load kcat's unchanged output, or export "
-                "the topic with `logctl record consume TOPIC -o json`, which keeps binary data as base64"
+                "U+FFFD, so this record and others of the dump may be damaged",
+                "load kcat's unchanged output, or export the topic with `logctl record consume TOPIC -o json`, which "
+                "keeps binary data as base64",
             )
-    return ""
 
 
 def from_kcat(item: Mapping[str, Any], number: int) -> dict[str, Any]:
@@ -54,6 +54,7 @@ def from_kcat(item: Mapping[str, Any], number: int) -> dict[str, Any]:
                 f"line {number}: kcat could not decode the {part}, and wrote null in its place",
                 "dump the topic with kcat -J and without -s, which keeps the stored bytes",
             )
+    _check_intact(item, number)
     found = {_RENAMED.get(name, name): value for name, value in item.items() if name not in ("tstype", "broker")}
     for part in ("key", "value"):
         if f"{part}_schema_id" in found:

@@ -20,12 +20,13 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageErro
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.wire.records import Record
+    from logctl.wire.records import NewRecord, Record
 
 NAMED_MAX: Final = 10
 """A message names at most so many keys or partitions."""
 _SAMPLED_PARTITIONS: Final = 8
 _SAMPLED_OFFSETS: Final = 25
+_COMPARED_OFFSETS: Final = 500
 _SAMPLE_S: Final = 2.0
 
 
@@ -71,6 +72,29 @@ def tombstones_need_search(cluster: Cluster, topic: str, deadline: Deadline) -> 
         return False
     described, _ = topic_configs(cluster, [topic], deadline, ["cleanup.policy"])
     return all("compact" in (config.value or "") for config in described.get(topic, ()))
+
+
+def replacement_warning(cluster: Cluster, topic: str, loaded: Collection[NewRecord]) -> str:
+    """Return the warning for a load of exported records into a compacted topic that has records. Return '' for other
+    topics, and if the settings or records cannot be read. `loaded`: a sample, with the exported timestamps."""
+    try:
+        described, _ = topic_configs(cluster, [topic], Deadline(_SAMPLE_S), ["cleanup.policy"])
+    except LogctlError:
+        return ""
+    if not any("compact" in (config.value or "") for config in described.get(topic, ())):
+        return ""
+    if not (present := newest_records(cluster, topic, Deadline(_SAMPLE_S), _COMPARED_OFFSETS)):
+        return ""
+    last = {record.key: record for _, record in present}
+    newer = sum(
+        key in last and 0 <= own.timestamp < last[key].timestamp and own.value != last[key].value
+        for key, own in {record.key: record for record in loaded}.items()
+    )
+    amount = f"; a sample shows a newer record in the topic for at least {counted(newer, 'key')}" if newer else ""
+    return (
+        f"topic {topic} is compacted and has records, so the loaded values replace the present values of their keys "
+        f"and bring deleted keys back{amount}"
+    )
 
 
 def partitions_with_keys(

@@ -188,9 +188,7 @@ _BLANK_IN_FILES: Final = b" \t\r\x1a"
 """With the mark that ends files of DOS."""
 
 
-def parse_json(
-    line: bytes, number: int, encoded: Collection[str] = (), warn: Callable[[str], None] | None = None
-) -> Parsed | None:
+def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parsed | None:
     """One JSON line of logctl or kcat as a record, None for a blank one.
     `encoded`: the parts that a schema will encode, 'key' and 'value'. Raises UsageError naming line and field."""
     if not line.strip(_BLANK_IN_FILES):
@@ -200,8 +198,6 @@ def parse_json(
         hint = _OF_ARRAY if isinstance(item, list) else "to write each line as a value, leave out --json"
         raise UsageError(f"line {number}: a JSON object was expected, with fields like key and value", hint)
     if foreign_dumps.is_of_kcat(item):
-        if warn and (warning := foreign_dumps.damage_warning(item, number)):
-            warn(warning)
         item = foreign_dumps.from_kcat(item, number)
         for part in encoded:
             parse_document(item, part, number)
@@ -230,17 +226,6 @@ def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) ->
     parsed = _Exported(record, partition if partition >= 0 else None)
     parsed.source_topic = str(item.get("topic") or "")
     return parsed
-
-
-def parse_json_as_new(
-    line: bytes, number: int, encoded: Collection[str] = (), warn: Callable[[str], None] | None = None
-) -> Parsed | None:
-    """As `parse_json`, without the line's partition and timestamp."""
-    if (parsed := parse_json(line, number, encoded, warn)) is None:
-        return None
-    fresh = _Exported(parsed.record._replace(timestamp=NO_TIMESTAMP), None)
-    fresh.source_topic = getattr(parsed, "source_topic", "")
-    return fresh
 
 
 def document_of(text: str, subject: str, hint: str = "") -> Any:

@@ -3,6 +3,7 @@
 Whether lines keep the partitions that they carry depends on the input's keys. So the first such lines are held back as
 a sample, until the input pauses or ends or the sample is full. A line with a partition and a timestamp counts as
 exported. Other lines keep their partitions, unless --partitioner is given or their keys show another topic's hash.
+With --as-new no line keeps its partition, and the sample only shows the hash.
 
 Finding a key takes a read of the whole topic. So a tombstone is held back, with the records behind it to keep their
 order, until the input pauses or ends, and one read serves all held tombstones. A tombstone with a given
@@ -34,7 +35,7 @@ from logctl.client.producing.lanes import record_bytes
 from logctl.client.producing.producer import Producer
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
-from logctl.wire.records import NewRecord
+from logctl.wire.records import NO_TIMESTAMP, NewRecord
 
 _HELD_BYTES: Final = 128 << 20
 _RECORD_OVERHEAD_BYTES: Final = 200
@@ -48,7 +49,7 @@ _NO_CHOICE: Final = PartitionerChoice()
 
 class KeyRouter:
     """Hands records to a producer. `finds_keys`: True to search the keys of tombstones, None to search them only in a
-    compacted topic of several partitions. `is_interrupted` ends a search."""
+    compacted topic of several partitions. `is_interrupted` ends a search. `as_new`: no line keeps its partition."""
 
     def __init__(
         self,
@@ -58,7 +59,10 @@ class KeyRouter:
         progress: output.Progress,
         is_interrupted: Callable[[], bool],
         choice: PartitionerChoice = _NO_CHOICE,
+        *,
+        as_new: bool = False,
     ) -> None:
+        self._as_new = as_new
         self._choice = choice
         if chosen := choice.named or choice.configured:
             producer.use_partitioner(chosen)
@@ -122,6 +126,8 @@ class KeyRouter:
 
     def add(self, record: NewRecord, line: int, partition: int | None, carried: int | None = None) -> None:
         """Take a record. `partition` is that of --partition, and `carried` that of the record's line."""
+        if self._as_new:
+            record, carried = record._replace(timestamp=NO_TIMESTAMP), None if record.key is None else carried
         if partition is not None or (carried is None and not self._sample):
             self._pass_on(record, line, partition)
         elif self._keeps_partitions is not None:
@@ -143,7 +149,10 @@ class KeyRouter:
         keys = {(record.key, number) for record, number in carrying if record.key is not None}
         source = KeyLayout(keys, None, max(number for _, number in carrying))
         placement = choose_placement(self._choice, self._target, source)
-        if not (self._choice.named or source.evident or any(record.timestamp >= 0 for record, _ in carrying)):
+        if self._as_new:
+            placement = placement._replace(keeps_partitions=False)
+            self._warn_of(placement, source)
+        elif not (self._choice.named or source.evident or any(record.timestamp >= 0 for record, _ in carrying)):
             placement = placement._replace(keeps_partitions=True)
             if self._target.evident:
                 self._warn_of(placement, source)
@@ -158,6 +167,8 @@ class KeyRouter:
 
     def _loaded_partition(self, record: NewRecord, carried: int | None) -> int | None:
         """Return the partition of a line. An exported line whose partition the topic lacks is always moved."""
+        if self._as_new:
+            return None
         count = self._target.count or 1
         if carried is None or (self._keeps_partitions and (carried < count or record.timestamp < 0)):
             return carried

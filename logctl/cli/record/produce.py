@@ -51,7 +51,8 @@ AsNew = Annotated[
     bool,
     typer.Option(
         "--as-new",
-        help="With --json or --csv: ignore the partition and timestamp in each input record, and assign new ones.",
+        help="With --json or --csv: assign a new partition and timestamp to each input record. The input's "
+        "partitions only show which hash places the keys.",
     ),
 ]
 TransactionalId = Annotated[
@@ -265,21 +266,6 @@ def _id_warning(session: Session, topic: str) -> Callable[[], str] | None:
     return partial(missing_id_warning, session, topic)
 
 
-def _first_warning_only() -> Callable[[str], None]:
-    """Return a function that shows the first warning that it gets, and drops the others."""
-    from logctl.cli.shell.output import warn
-
-    is_shown = False
-
-    def show(sentence: str) -> None:
-        nonlocal is_shown
-        if not is_shown:
-            is_shown = True
-            warn(sentence)
-
-    return show
-
-
 class _Encoding(NamedTuple):
     schemas: Sequence[schema.SchemaFlags]
     style: schema.StyleFlags
@@ -429,7 +415,7 @@ def _source(
     is_document = shape.json_lines or plain.tombstones or ("value" in encoded and plain.separator is None)
     source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, is_document)
     source = source._replace(finds_keys=True if plain.tombstones and plain.find_keys is None else plain.find_keys)
-    source = source._replace(csv=_csv_reader(shape, plain.null_value, encoded))
+    source = source._replace(csv=_csv_reader(shape, plain.null_value, encoded), as_new=shape.as_new)
     if shape.value is not None and files:
         raise UsageError(f"--value cannot be combined with the input file {files[0]}", "quote a value with spaces")
     check(source.files)
@@ -520,10 +506,10 @@ def _line_format(
 
 def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Parsed | None] | None:
     """None for plain lines."""
-    from logctl.admin.records.text import parse_json, parse_json_as_new
+    from logctl.admin.records.text import parse_json
 
     if shape.json_lines:
-        return partial(parse_json_as_new if shape.as_new else parse_json, encoded=encoded, warn=_first_warning_only())
+        return partial(parse_json, encoded=encoded)
     if shape.as_new and not shape.csv:
         raise UsageError("--as-new, which ignores the partition and timestamp of input records, needs --json or --csv")
     if shape.reader:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
-from logctl.admin.records.key_placement import PartitionerChoice, quoted_key
+from logctl.admin.records.key_placement import PartitionerChoice, quoted_key, replacement_warning
 from logctl.admin.records.numbers import number_text
 from logctl.admin.records.schema_evidence import may_have_schema_id
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
@@ -31,7 +31,7 @@ from logctl.common.files.text import STDIN, source_name
 
 if TYPE_CHECKING:
     from logctl.cli.record.csv_input import CsvFile
-    from logctl.wire.records import Headers
+    from logctl.wire.records import Headers, NewRecord
 
 _RECENT_MS: Final = 60_000
 """Younger timestamps are not worth a request for the topic's retention."""
@@ -58,7 +58,7 @@ class Source(NamedTuple):
     payloads. `encode`: applies the schemas to the record of a line. `parse` None: `plain` reads the lines.
     `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key. `only_line` replaces the files.
     `csv` makes the reader of a CSV file from the file's name. `id_warning` returns the warning for values without a
-    schema id; None where none is wanted."""
+    schema id; None where none is wanted. `as_new`: records do not keep the partitions and timestamps of their lines."""
 
     files: tuple[str, ...]
     parse: Callable[[bytes, int], Parsed | None] | None
@@ -73,6 +73,7 @@ class Source(NamedTuple):
     csv: Callable[[str], CsvFile] | None = None
     choice: PartitionerChoice = PartitionerChoice()
     id_warning: Callable[[], str] | None = None
+    as_new: bool = False
 
     def records(
         self, interrupts: intake.Interrupts, meter: intake.Meter, patience_s: Callable[[], float]
@@ -267,9 +268,11 @@ def feed(
     cluster: Cluster, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
 ) -> None:
     """Hand all records of the input to the producer; also those before an invalid line, whose error is raised."""
-    router = KeyRouter(cluster, producer, source.finds_keys, progress, lambda: interrupts.pending, source.choice)
+    router = KeyRouter(
+        cluster, producer, source.finds_keys, progress, lambda: interrupts.pending, source.choice, as_new=source.as_new
+    )
     try:
-        oldest_ms = _route(router, producer, source, interrupts, progress)
+        oldest_ms = _route(cluster, router, producer, source, interrupts, progress)
     except (UsageError, InputStopped):
         router.release()
         raise
@@ -305,10 +308,16 @@ def _key_text(key: bytes, form: str) -> str:
 
 
 def _route(
-    router: KeyRouter, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
+    cluster: Cluster,
+    router: KeyRouter,
+    producer: Producer,
+    source: Source,
+    interrupts: intake.Interrupts,
+    progress: output.Progress,
 ) -> int | None:
-    """Pass the input to the router, and return the oldest timestamp that was given."""
+    """Pass the input to the router, and return the oldest timestamp that a record keeps."""
     oldest_ms, id_warning = None, source.id_warning
+    checks_export = source.plain.timestamp < 0  # --timestamp gives plain lines a timestamp
     meter = intake.Meter(source.files)
     is_typed = STDIN in source.files and sys.stdin.isatty()  # a progress line would overwrite the typed text
     for records in source.records(interrupts, meter, lambda: _TOMBSTONE_PATIENCE_S if router.is_holding else 0.0):
@@ -323,6 +332,12 @@ def _route(
                     progress.clear()
                     output.warn(warning)
             id_warning = None
+        if checks_export and (exported := _exported(records)):
+            checks_export = False
+            producer.flush()
+            if warning := replacement_warning(cluster, producer.topic, exported):
+                progress.clear()
+                output.warn(warning)
         if isinstance(records, LineRun):
             router.add_run(records, source.partition)
             oldest_ms = source.plain.timestamp if source.plain.timestamp >= 0 else None
@@ -335,7 +350,18 @@ def _route(
             rate = producer.tally.acknowledged / progress.elapsed_s
             read = "" if meter.share is None else f", {meter.share:.0%} of the input read"
             progress.show_line(f"producing: {_count_text(producer)}, {rate:,.0f} records/s{read}")
-    return oldest_ms
+    return None if source.as_new else oldest_ms
+
+
+def _exported(records: LineRun | list[tuple[Parsed, int]]) -> list[NewRecord]:
+    """Return the records whose lines have a timestamp, or a partition and a value."""
+    if isinstance(records, LineRun):
+        return []
+    return [
+        record
+        for (record, partition), _ in records
+        if record.timestamp >= 0 or (partition is not None and record.value is not None)
+    ]
 
 
 def _first_value(records: LineRun | list[tuple[Parsed, int]]) -> tuple[bytes, Headers] | None:

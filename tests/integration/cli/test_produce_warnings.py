@@ -1,14 +1,16 @@
-"""logctl record produce warns of input that is probably loaded in the wrong way, and still writes the records."""
+"""logctl record produce warns of input that is probably loaded in the wrong way, and refuses damaged dumps."""
 
 from __future__ import annotations
 
 import json
 import socket
+from zlib import crc32
 
 import pytest
 from support.clusters.registry import running_registry
 
-from logctl.admin.records.foreign_dumps import damage_warning
+from logctl.admin.records.foreign_dumps import from_kcat
+from logctl.cli.shell.exits import Exit
 
 FRAMED = {"value": "000000000702", "value_encoding": "hex"}
 ID_HEADER = {"key": "__value_schema_id", "value": "0000000007", "value_encoding": "hex"}
@@ -53,12 +55,63 @@ def test_an_export_that_is_loaded_as_lines(logctl, topic, form):
     assert (done.code, done.err.count(f"give --{form}")) == (0, 1)
 
 
-def test_a_dump_of_kcat_with_replaced_bytes(logctl, topic):
-    line = json.dumps({"topic": "t", "offset": 0, "key": None, "payload": "\0\0\0\0\1\ufffd\2"}) + "\n"
-    done = logctl("record", "produce", topic, "--json", stdin=line * 2)
-    assert (done.code, done.err.count("U+FFFD")) == (0, 1)
+def test_a_dump_of_kcat_with_replaced_bytes_is_refused(logctl, topic):
+    def line(payload):
+        return json.dumps({"topic": "t", "offset": 0, "key": None, "payload": payload}) + "\n"
+
+    damaged = line("\0\0\0\0\1\ufffd\2")
+    done = logctl("record", "produce", topic, "--json", stdin=damaged + line("after"))
+    assert done.code == 2
+    assert all(words in done.err for words in ("line 1", "U+FFFD", "0 records", "-o json"))
+    done = logctl("record", "produce", topic, "--json", stdin=line("before") + damaged + line("after"))
+    assert done.code == Exit.PARTIAL
+    assert all(words in done.err for words in ("line 2", "wrote 1 record before it", "-o json"))
+    assert logctl("record", "consume", topic).out == "before\n"
     for intact in ("caf\ufffd\n", "\0\1", "\0\ufffd\udc80"):
-        assert not damage_warning({"payload": intact}, 1)
+        assert from_kcat({"payload": intact}, 1)
+
+
+def _export(form, rows):
+    """Return an export of rows of partition, timestamp, key and value."""
+    names = "partition", "timestamp", "key", "value"
+    if form == "json":
+        return "".join(json.dumps(dict(zip(names, row, strict=True))) + "\n" for row in rows)
+    return "".join(",".join(map(str, row)) + "\n" for row in [(*names, "exact"), *((*row, "") for row in rows)])
+
+
+_OLD_MS = 1_600_000_000_000
+
+
+@pytest.mark.parametrize("form", ["json", "csv"])
+def test_as_new_places_keys_by_the_hash_of_the_lines(logctl, topic, form):
+    name, keys = f"{topic}-wide", [f"key-{number}" for number in range(40)]
+    assert logctl("topic", "create", name, "--partitions", "5").code == 0
+    load = "record", "produce", name, f"--{form}", "--as-new"
+    done = logctl(*load, stdin=_export(form, [(crc32(key.encode()) % 3, _OLD_MS, key, "v") for key in keys]))
+    assert (done.code, "warning" in done.err) == (0, False)
+    items = list(map(json.loads, logctl("record", "consume", name, "-o", "json").out.splitlines()))
+    assert {item["key"]: item["partition"] for item in items} == {key: crc32(key.encode()) % 5 for key in keys}
+    assert all(item["timestamp"] > _OLD_MS for item in items)
+
+
+def test_as_new_warns_if_no_keys_show_a_hash(logctl, topic):
+    assert logctl("topic", "create", f"{topic}-wide", "--partitions", "5").code == 0
+    done = logctl("record", "produce", f"{topic}-wide", "--json", "--as-new", stdin=_export("json", [(1, 5, "k", "v")]))
+    assert (done.code, done.err.count("neither the source's keys")) == (0, 1)
+
+
+@pytest.mark.parametrize("flags", [["--json"], ["--csv", "--as-new"], ["--json", "--partition", "0"]])
+def test_an_export_for_a_compacted_topic_with_records(logctl, topic, flags):
+    name = f"{topic}-table"
+    assert logctl("topic", "create", name, "--partitions", "1", "--config", "cleanup.policy=compact").code == 0
+    export = _export(flags[0][2:], [(0, _OLD_MS, key, "old") for key in "abc"])
+    for target in (name, topic, topic):
+        assert "compacted" not in logctl("record", "produce", target, *flags, stdin=export).err
+    changes = '{"key": "a", "value": "new"}\n{"key": "b", "value": null}\n'
+    assert "compacted" not in logctl("record", "produce", name, "--json", stdin=changes).err
+    assert "compacted" not in logctl("record", "produce", name, "--tombstones", "--timestamp", "1h", stdin="z").err
+    done = logctl("record", "produce", name, *flags, stdin=export)
+    assert (done.code, done.err.count("bring deleted keys back"), "at least 2 keys" in done.err) == (0, 1, True)
 
 
 @pytest.mark.parametrize(("document", "hint"), [({"value": 1}, "jq -c . FILE"), ([{"value": 1}], "jq -c '.[]' FILE")])

@@ -82,7 +82,8 @@ def test_an_export_of_an_earlier_release_needs_a_choice_for_empty_values() -> No
         load(data)
     assert load(data, warnings=warnings, null="") == [((b"k", None, (("a", b"1"),), 5), 0)]
     assert "no column 'exact'" in warnings[0]
-    assert load(data, null="NULL", as_new=True) == [((b"k", b"", (("a", b"1"),), -1), None)]
+    assert load(data, null="NULL", as_new=True) == [((b"k", b"", (("a", b"1"),), 5), 0)]
+    assert load(_OLD + b"t,first,0,Monday,k,v,\n", as_new=True) == [((b"k", b"v", (), -1), None)]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "cp1252"])
