@@ -27,7 +27,7 @@ from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.key_placement import partition_count, partitioner_choice, topic_layout
 from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt
 from logctl.admin.records.record_view import find_registry
-from logctl.admin.records.selection import BINARY_VALUES, FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
+from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
 from logctl.client.admin.configs import broker_settings
 from logctl.client.deadline import Deadline, now_ms
@@ -59,13 +59,13 @@ class _Sample:
         self.sources: dict[tuple[bytes, TopicPartition], set[int]] = {}
         self.schemas: set[int | UUID] = set()
         self.unexamined = UnexaminedRecords()
-        self.has_binary_values = False
+        self.binary_finding: tuple[str, str] | None = None
         selection, budget = selection_of(source, copy), Deadline(_READ_S)
         for number, records in batch_records(committed_reader(source, copy["source"], copy["spans"], _SAMPLED_BYTES)):
             if self.count >= _SAMPLED_RECORDS or (budget.expired and (self.count or selection)):
                 return
             matching, doubts = examined(selection, copy["source"], records)
-            self.has_binary_values = bool(selection and selection.binary_warning)
+            self.binary_finding = selection.binary_finding if selection else None
             kept = [records[index] for index in matching]
             for offset, reason in doubts:
                 self.unexamined.add(copy["source"], number, offset, reason)
@@ -98,8 +98,8 @@ def record_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
             if copy["source_cluster_id"] != session.cluster.cluster_id:
                 yield from _foreign_schemas(session, source, sample.schemas)
                 session.deadline.renew()
-        if sample.has_binary_values:
-            yield warning("records-binary", BINARY_VALUES, FORMAT_ADVICE)
+        if sample.binary_finding:
+            yield warning("records-binary", *sample.binary_finding)
         if sample.unexamined.count:
             fate = (
                 "leaves them out"

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.decoding import is_text
 from logctl.admin.records.fast_search import prefilter
-from logctl.admin.records.filters import Filters, Keep
+from logctl.admin.records.filters import LONG_BYTES, Filters, Keep
 from logctl.admin.records.search import parse_search
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, RegexTerm, Term, TextTerm
 from logctl.admin.records.text import DecodedJson, Undecodable
@@ -21,6 +21,8 @@ from logctl.admin.records.text import DecodedJson, Undecodable
 if TYPE_CHECKING:
     from logctl.admin.records.reading import RecordReading
     from logctl.client.consuming.span_reader import Prefilter
+    from logctl.wire.record_columns import Flags
+    from logctl.wire.record_rows import RecordRows
     from logctl.wire.records import Record
 
 SKIP_OPTION: Final = "--skip-unreadable"
@@ -28,7 +30,10 @@ TOPIC_FORMAT_ADVICE: Final = "the property logctl.format gives each topic its ow
 FORMAT_ADVICE: Final = (
     f"if the data has another format, name it with --value-format, --schema-file or --registry; {TOPIC_FORMAT_ADVICE}"
 )
-BINARY_VALUES: Final = "some values are binary, and were searched only as stored bytes, so matches may be missing"
+_BINARY_ADVICE: Final = {
+    "key": "name the keys' format with --key-format, such as long, or decode keys that have a schema with --decode-key",
+    "value": FORMAT_ADVICE,
+}
 _PROBED_BYTES: Final = 400
 _EXAMPLES: Final = 3
 _NO_FILTERS: Final = Filters()
@@ -38,8 +43,8 @@ class RecordSelection:
     """`now_ms`: the time to which '2h ago' refers. `is_unfinished`: the search is being typed. Raises UsageError.
 
     `keep` tests a prepared record, and raises as `selected`; None without filters. `tree`: all filters and the search
-    as one term. `description`: the same in words. `binary_warning`: empty until `keep` has looked for a text in a
-    binary value that no schema or format describes."""
+    as one term. `description`: the same in words. `binary_finding`: a warning and its advice, once `keep` has looked
+    for a text in a binary key or value that no schema or format has decoded."""
 
     def __init__(
         self,
@@ -57,20 +62,28 @@ class RecordSelection:
         self.filters = filters._replace(search=self.search)
         self.keep = self.filters.keep(reading.decoder)
         self.tree = self.filters.tree()
-        self.binary_warning = ""
-        if self.keep is not None and _seeks_text_in_value(self.tree):
+        self.binary_finding: tuple[str, str] | None = None
+        self._text_parts = sorted(set(_parts_read_as_text(self.tree)))
+        if self.keep is not None and self._text_parts:
             self.keep = partial(self._keep_noting_binary, self.keep)
         self.description = self.filters.description()
         is_masked = reading.masked is not None
         decoding = self.tree if is_masked else self.filters._replace(key=None).tree()  # --key needs no schema
         self._searched_parts = frozenset(_decoded_parts(decoding, is_masked))
 
+    @property
+    def binary_warning(self) -> str:
+        return "; ".join(self.binary_finding or ())
+
     def _keep_noting_binary(self, keep: Keep, record: Record) -> bool:
-        value, decoder = record.value, self.reading.decoder
-        if value and not (self.binary_warning or isinstance(value, DecodedJson | Undecodable)):
-            is_binary = not is_text(value, _PROBED_BYTES)
-            if is_binary and not decoder.has_schema(decoder.described(record).value or b""):
-                self.binary_warning = f"{BINARY_VALUES}; {FORMAT_ADVICE}"
+        for part, uses_schema in () if self.binary_finding else self._text_parts:
+            data, decoder = getattr(record, part), self.reading.decoder
+            if not data or isinstance(data, DecodedJson | Undecodable) or is_text(data, _PROBED_BYTES):
+                continue
+            may_have_schema = uses_schema and not (part == "key" and len(data) == LONG_BYTES)
+            if not (may_have_schema and decoder.has_schema(getattr(decoder.described(record), part) or b"")):
+                message = f"some {part}s are binary, and were searched only as stored bytes, so matches may be missing"
+                self.binary_finding = message, _BINARY_ADVICE[part]
         return keep(record)
 
     def prepared(self, topic: str, stored: Record) -> Record:
@@ -90,7 +103,17 @@ class RecordSelection:
 
     @cached_property
     def _prefilter(self) -> Prefilter | None:
-        return prefilter(self.tree, self.reading.decoder)
+        flagged = prefilter(self.tree, self.reading.decoder)
+        if flagged is None or not self._text_parts:
+            return flagged
+
+        def with_first_row(rows: RecordRows) -> Flags:
+            """Add a sample in which `keep` can find binary data."""
+            flags = flagged(rows).copy()
+            flags[:1] = True
+            return flags
+
+        return with_first_row
 
     def selected(self, topic: str, stored: Record) -> Record | None:
         """Return the prepared record if it matches, else None. Raises Unexamined, and the registry's errors."""
@@ -98,14 +121,18 @@ class RecordSelection:
         return record if self.keep is None or self.keep(record) else None
 
 
-def _seeks_text_in_value(term: Term | None) -> bool:
+def _parts_read_as_text(term: Term | None) -> Iterator[tuple[str, bool]]:
+    """Yield each whole key or value in which the term seeks a text, and whether binary data with a schema is fine."""
     if isinstance(term, Negation):
-        return _seeks_text_in_value(term.term)
-    if isinstance(term, AllOf | AnyOf):
-        return any(map(_seeks_text_in_value, term.terms))
-    if isinstance(term, FieldTerm):
-        return term.field.part == "value" and term.field.path is None and bool(term.operand)
-    return isinstance(term, TextTerm | RegexTerm)
+        yield from _parts_read_as_text(term.term)
+    elif isinstance(term, AllOf | AnyOf):
+        for inner in term.terms:
+            yield from _parts_read_as_text(inner)
+    elif isinstance(term, FieldTerm):
+        if term.field.part != "header" and term.field.path is None and term.operand:
+            yield term.field.part, term.field.part == "value" or term.sign == "~"
+    elif isinstance(term, TextTerm | RegexTerm):
+        yield "value", True
 
 
 def _decoded_parts(term: Term | None, is_masked: bool) -> Iterator[str]:
