@@ -14,6 +14,7 @@ from logctl.admin.changes.operation import Change, Operation, Plan, ReadyPlan, S
 from logctl.admin.changes.snapshot import BY_STEP, Snapshot, SnapshotRequest, Topic
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying import checks
 from logctl.admin.copying.arguments import (
     COPY_ACTION,
@@ -239,6 +240,12 @@ class CopyRecords(NamedTuple):
         warnings = list(self._warnings(source, is_same_cluster))
         creation, new_settings = self._creation(session, source, topic) if self.target else (Plan(""), {})
         selection = CopySelection(source, self.source, self._range()._replace(timeout_s=source.timeout_s), self.group)
+        if self.start and selection.has_group_offsets:
+            reset = command_for(source.target, f"logctl group reset {self.group} --topic {self.source} --to-earliest")
+            warnings.append(
+                f"group {self.group} continues at its committed offsets, and --from applies only to partitions without "
+                f"such an offset; to copy all records again, first run `{reset}`"
+            )
         planned_ms = now_ms()
         filters = self._scanned(session, source, selection, planned_ms)
         searched = filters.description if filters else ""

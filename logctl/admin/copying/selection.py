@@ -61,6 +61,7 @@ class CopySelection:
                 deleted.append(deleted_text(place, wanted, held[place].first))
             if stop == stable[place].end < held[place].end:
                 blocked.append(f"{place[1]} at offset {stop}")
+        self.has_group_offsets = not committed.keys().isdisjoint(found)
         self.warnings = [join_names(deleted)] if deleted else []
         if blocked:
             where = with_noun("partition", blocked)
