@@ -14,6 +14,7 @@ from logctl.cli.help_screens import split_help
 from logctl.cli.known_words import KNOWN_LINES, KNOWN_WORDS, SYNONYMS, Advice, ByValue, Meaning, Unneeded
 from logctl.common.errors import UsageError
 
+_SCHEMA_FORMAT: Final = re.compile(r"'--(key|value)-format': '(avro|proto(buf)?|json-?schema|schema)'", re.IGNORECASE)
 _UNKNOWN: Final = re.compile(r"(No such command '(.*?)'\.)")
 _ENTITIES: Final = {"users": "--user", "clients": "--client", "ips": "--ip"}
 _ENTITY_OPTIONS: Final = {"--entity-type": True, "--entity-name": True, "--entity-default": False}
@@ -48,6 +49,9 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
             hint = _for_option_of_group(path, words[len(path) :])
     elif path == ["record", "consume"] and getattr(getattr(error, "param", None), "opts", [""])[0] == "-o":
         hint = "-o selects the output format; to start at an offset, use --from OFFSET"
+    elif path in (["record", "consume"], ["record", "produce"]) and _SCHEMA_FORMAT.search(sentence):
+        option = "--decode" if path[1] == "consume" else "--encode"
+        hint = f"for Avro, Protobuf and JSON Schema, use {option} with a registry, or --schema-file FILE"
     usage = _usage_clause(context) if unknown or type(error).__name__ == "NoSuchOption" else ""
     raise UsageError(sentence, hint or f"see `{typed_path} --help` for the usage{usage}")
 
