@@ -1,7 +1,8 @@
 """Reports the records of `record consume` that could not be decoded, or that the filters could not examine.
 
 A key or value that cannot be decoded is reported with its partition and offset, also when a filter leaves its record
-out. Among several topics, plain text is reported once per topic, since a pattern often takes in topics without schemas.
+out. With filters or several topics, plain text that --decode meets is reported once per topic. A pattern often takes in
+topics without schemas, so among several topics such text is also printed as text, and not as base64.
 A record that cannot be examined is not printed, so a group stops before that record unless it may be skipped.
 """
 
@@ -9,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
@@ -46,6 +47,7 @@ class ReportedSelection:
         """The first offset and the end of the misses that the group has passed, by topic and partition."""
         self._passed_counts = Counter[str]()
         self._left_out: list[Record] = []
+        """The undecodable records since the last event that are left out of it, or printed as plain text."""
         self._doubts: list[tuple[int, str]] = []
         """The offset and the reason of each unexamined record since the last event."""
         self._failures = 0
@@ -82,6 +84,8 @@ class ReportedSelection:
     def printable(self, event: Delivered, is_last: bool) -> Delivered:
         """Return the event up to the record at which the group stops. `is_last`: reading ends with the event's last
         record, because -n is reached."""
+        if self._reads_several_topics and self.selection.reading.decodes(event.topic):
+            event = event._replace(records=list(map(self._with_plain_text, event.records)))
         if is_last and event.records:
             self._doubts = [doubt for doubt in self._doubts if doubt[0] < event.records[-1].offset]
             self._misses = [offset for offset in self._misses if offset < event.records[-1].offset]
@@ -89,6 +93,14 @@ class ReportedSelection:
             return event
         self._misses = [offset for offset in self._misses if offset < self._doubts[0][0]]
         return event._replace(records=[record for record in event.records if record.offset < self._doubts[0][0]])
+
+    def _with_plain_text(self, record: Record) -> Record:
+        for part in self.selection.reading.choice.parts:
+            if isinstance(data := getattr(record, part), UndecodedText):
+                self._left_out.append(record)
+                plain: dict[str, Any] = {part: bytes(data)}
+                record = record._replace(**plain)
+        return record
 
     def count_left_out(self, event: Delivered, consumer: Consumer) -> None:
         """Call this when the event is written. Raises OperationFailed, with the group's position at the record."""
@@ -117,15 +129,16 @@ class ReportedSelection:
         if not reading.decodes(event.topic):
             return binary
         records, self._left_out = [*event.records, *self._left_out], []
-        found = sorted(
-            (record.offset, part, data.reason, self._reads_several_topics and isinstance(data, UndecodedText))
+        summed_up = reading.choice.parts if self._reads_several_topics or self.selection.keep else ()
+        found = {
+            (record.offset, part, data.reason, part in summed_up and isinstance(data, UndecodedText))
             for record in records
             for part in ("key", "value")
             if isinstance(data := getattr(record, part), Undecodable)
-        )
+        }
         self._failures += len({offset for offset, *_ in found})
         warnings = [*binary, *reading.new_warnings()]
-        for offset, part, reason, is_plain in found:
+        for offset, part, reason, is_plain in sorted(found):
             place = f"partition {event.partition}, offset {offset}"
             if not is_plain:
                 warnings.append(f"topic {event.topic}, {place}: the {part} was not decoded: {reason}")
@@ -133,7 +146,7 @@ class ReportedSelection:
                 self._plain_topics.add(event.topic)
                 warnings.append(
                     f"topic {event.topic} has plain text without a schema id, first in the {part} at {place}; "
-                    "such text is searched and printed as it is stored"
+                    "such text is not decoded, and is searched as it is stored"
                 )
         return warnings
 
@@ -155,4 +168,6 @@ class ReportedSelection:
             raise PartialFailure("; ".join(filter(None, (undecoded, self.unexamined.sentence()))), [], hint)
         if undecoded:
             hint = "-o json prints undecodable keys and values as base64, which `record produce --json` reads"
+            if self._plain_topics:
+                hint = "to decode only some topics, replace --decode with -X logctl.format=TOPIC:value=schema"
             raise PartialFailure(undecoded, [], f"{hint}; {TOPIC_FORMAT_ADVICE}")

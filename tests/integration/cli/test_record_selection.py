@@ -74,6 +74,23 @@ def test_decoding_keeps_the_matches_of_a_json_topic(record, registry, avro, targ
     assert "2 records could not be decoded" in done.err
     assert "logctl.format" in done.err
     assert (done.err.count("was not decoded"), done.err.count(f"topic {target} has plain text")) == (0, 1)
+    exported = record("consume", target, avro, *SEARCH, "--decode", "--registry", registry.url, "-o", "json")
+    values = {line["topic"]: line["value"] for line in map(json.loads, exported.out.splitlines())}
+    assert values == {target: GERMAN, avro: {"country": "DE"}}
+    alone = record("consume", target, "--grep", "DE", "--decode", "--registry", registry.url)
+    assert (alone.code, alone.err.count("was not decoded"), alone.err.count("has plain text")) == (4, 0, 1)
+
+
+@pytest.mark.parametrize("form", ["avro", "Protobuf"])
+def test_a_schema_format_leads_to_its_option(record, topic, form):
+    assert "--decode" in record("consume", topic, "--value-format", form).err
+    assert "--encode" in record("produce", topic, "--key-format", form).err
+
+
+def test_a_copy_warns_when_the_group_overrules_its_start(record, damaged, target):
+    command = "copy", damaged, target, "--group", damaged, "--from", "beginning", "-y"
+    first, second = record(*command), record(*command)
+    assert ["logctl group reset" in done.out + done.err for done in (first, second)] == [False, True]
 
 
 @pytest.mark.parametrize(
