@@ -76,6 +76,10 @@ class RecordSelection:
         return "; ".join(self.binary_finding or ())
 
     def _keep_noting_binary(self, keep: Keep, record: Record) -> bool:
+        self._note_binary(record)
+        return keep(record)
+
+    def _note_binary(self, record: Record) -> None:
         for part, uses_schema in () if self.binary_finding else self._text_parts:
             data, decoder = getattr(record, part), self.reading.decoder
             if not data or isinstance(data, DecodedJson | Undecodable) or is_text(data, _PROBED_BYTES):
@@ -84,7 +88,6 @@ class RecordSelection:
             if not (may_have_schema and decoder.has_schema(getattr(decoder.described(record), part) or b"")):
                 message = f"some {part}s are binary, and were searched only as stored bytes, so matches may be missing"
                 self.binary_finding = message, _BINARY_ADVICE[part]
-        return keep(record)
 
     def prepared(self, topic: str, stored: Record) -> Record:
         """Return the record as `keep` needs it. Raises the registry's error if the filters need the registry."""
@@ -107,13 +110,13 @@ class RecordSelection:
         if flagged is None or not self._text_parts:
             return flagged
 
-        def with_first_row(rows: RecordRows) -> Flags:
-            """Add a sample in which `keep` can find binary data."""
-            flags = flagged(rows).copy()
-            flags[:1] = True
+        def noting_binary(rows: RecordRows) -> Flags:
+            flags = flagged(rows)
+            for dropped in rows.records((~flags).nonzero()[0][:1]):  # a sample, since `keep` sees no dropped row
+                self._note_binary(dropped)
             return flags
 
-        return with_first_row
+        return noting_binary
 
     def selected(self, topic: str, stored: Record) -> Record | None:
         """Return the prepared record if it matches, else None. Raises Unexamined, and the registry's errors."""
