@@ -3,13 +3,10 @@ description: |
   Compact topics now, and wait until compaction has finished. The newest record of each key is kept.
 
   Normally a log is compacted only when dirty enough (`min.cleanable.dirty.ratio`). Clients are not interrupted, and the
-  topics have their own settings afterwards.
+  topics have their own settings afterwards. On Apache Kafka, a partition without new writes needs `close_segments`.
 parameters:
   compacted: {type: list, description: "Comma-separated topics to compact; each must have cleanup.policy=compact."}
-  close_segments:
-    type: boolean
-    default: null
-    description: On Apache Kafka, also compact quiet partitions. By default, if the user may write transactions.
+  close_segments: {type: boolean, default: false, description: "On Apache Kafka, also compact quiet partitions."}
 steps:
   - name: every partition of the topics has a leader
     check: partitions.all(p, !(p.topic in compacted) || p.leader != null)

@@ -32,7 +32,6 @@ ON_PURPOSE: Final = {
     "--resource-pattern-type: default": "another spelling of --pattern",
     "group history: --max-bytes: default": "a higher limit, which only fills gaps",
     "api: group.history was there with \"max_bytes='12MiB', named\"": "the default of group history --max-bytes",
-    "api: compact.trigger was there with 'close_segments=False, named'": "quiet partitions are compacted too",
     "api: txn.abort was there with 'partition, named'": "optional now, because the topic can name the partition",
     **{
         f"{flag}: several": "took several values only to refuse different ones; the parser now judges every repeat"

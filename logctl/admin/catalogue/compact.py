@@ -105,22 +105,18 @@ def trigger(
     partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER", aliases=("-p",))] = (),
     wait: Annotated[bool, Argument("Wait until compaction has finished.")] = False,
     close_segments: Annotated[
-        bool | None,
-        Argument(
-            "Also compact the newest records of partitions that get no writes. Default: if the user may write "
-            "transactions. logctl nodes always do.",
-            option="--close-segments/--no-close-segments",
-        ),
-    ] = None,
+        bool, Argument("Also compact the newest records of partitions that get no writes. logctl nodes always do.")
+    ] = False,
 ) -> Operation | Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
     A logctl node compacts on request. On other clusters, the command changes the topics' min.cleanable.dirty.ratio and
-    segment.ms, waits for the log cleaner, and restores both settings.
+    segment.ms, waits for the log cleaner, and restores both settings; the active segment is compacted only if new
+    records arrive meanwhile, or with --close-segments.
 
     Details:
-    On those clusters, an empty transaction closes the active segments; its marker takes one offset in each partition.
-    --timeout is the longest time without progress.
+    --close-segments commits an empty transaction, whose marker takes one offset in each partition. --timeout is the
+    longest time without progress.
 
     Replicas that are down or out of sync are named, with exit code 4. A command that waits also names the replicas in
     which superseded records remain, or in which min.compaction.lag.ms or an open transaction holds records back. The

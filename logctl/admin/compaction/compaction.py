@@ -264,12 +264,12 @@ def _state(entry: CompactionPartition) -> str:
 
 class CompactNow(NamedTuple):
     """Have these topics cleaned now, or some of their partitions. `waits`: until it is done; others always wait.
-    `closes_segments`: see `segment_roll.py`; None closes them if the user may. logctl nodes always close them."""
+    `closes_segments`: see `segment_roll.py`; logctl nodes always close them."""
 
     topics: tuple[str, ...]
     partitions: tuple[int, ...] = ()
     waits: bool = False
-    closes_segments: bool | None = None
+    closes_segments: bool = False
 
     def check(self) -> None:
         """Raise UsageError for a negative partition number."""
@@ -311,21 +311,10 @@ class CompactNow(NamedTuple):
             message = f"compaction cannot be triggered here: {obstacle}, which a trigger needs"
             raise NotOffered(message, "wait for the cluster, which compacts topics on its own schedule")
         refuse_running(left_open, names)
-        closes, why_open = (False, "") if has_request else self._closing(session, names)
-        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, closes, why_open)
-
-    def _closing(self, session: Session, topics: Sequence[str]) -> tuple[bool, str]:
-        """Return whether markers will close the segments, and what prevents that default."""
-        is_internal = any(topic.startswith("__") for topic in topics)  # only the brokers should write there
-        if self.closes_segments is False or (is_internal and not self.closes_segments):
-            return False, ""
-        obstacle = marker_obstacle(session.cluster, topics, session.deadline)
-        if obstacle is None:
-            return True, ""
-        if self.closes_segments:
-            kind = AccessDenied if obstacle.grant else NotOffered
-            raise kind(f"the active segments cannot be closed: {obstacle.reason}", obstacle.grant)
-        return False, "; ".join(filter(None, obstacle))
+        if self.closes_segments and not has_request and (hindrance := marker_obstacle(cluster, names, deadline)):
+            kind = AccessDenied if hindrance.grant else NotOffered
+            raise kind(f"the active segments cannot be closed: {hindrance.reason}", hindrance.grant)
+        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)
 
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -347,7 +336,7 @@ def _own(config: Config | None) -> str | None:
 
 class TriggerCompaction(NamedTuple):
     """Compact the given partitions now. `settings`: what the topics have of their own, by topic and name. `left_open`:
-    their killed triggers. `why_open`: why the active segments cannot be closed."""
+    their killed triggers."""
 
     places: tuple[TopicPartition, ...]
     settings: Mapping[str, Mapping[str, str | None]]
@@ -355,7 +344,6 @@ class TriggerCompaction(NamedTuple):
     has_request: bool
     left_open: Mapping[str, OpenTrigger]
     closes_segments: bool = False
-    why_open: str = ""
 
     def check(self) -> None: ...
 
@@ -386,8 +374,6 @@ class TriggerCompaction(NamedTuple):
             for name in topics
             if before[name] == TEMPORARY
         ]
-        if self.why_open:
-            warnings.append(f"the active segments stay uncompacted unless new records close them: {self.why_open}")
         warnings.append("if this command is killed, run `logctl compact restore` to restore the topic settings")
         return Plan(f"compact {what}", changes=changes, steps=(step,), warnings=tuple(warnings), wants=self.wants())
 

@@ -40,7 +40,7 @@ class EraseKey(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         """Search the replicas. Raises OperationFailed, before any change, where the values cannot be erased."""
-        whole = CompactNow((self.topic,), waits=True, closes_segments=False).resolve(session)
+        whole = CompactNow((self.topic,), waits=True).resolve(session)
         refuse_topic(self.topic, settings_of(session, self.topic))
         found = search_replicas(session, self.topic, key_test(session, self.key, self.key_format))
         numbers = sorted({replica.partition for replica, records in found.replicas.items() if records.values})

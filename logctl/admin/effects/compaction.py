@@ -106,9 +106,7 @@ def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Conseq
                 "an empty transaction closes the active segments; its marker takes one offset in each partition, "
                 f"which consumers skip, and needs the write permission on the transactional ids {TRANSACTIONAL_PREFIX}*"
             )
-            is_optional = len(plan.steps) == 1
-            advice = "to write nothing, add --no-close-segments" if is_optional else ""
-            yield note("segments-closed", message, advice, partitions=len(places))
+            yield note("segments-closed", message, partitions=len(places))
             continue
         session.cluster.refresh(session.deadline, by_topic(places))
         held = ranges(session.cluster, places, False, session.deadline)
@@ -119,7 +117,7 @@ def active_segment_consequences(plan: Plan, session: Session) -> Iterator[Conseq
         if quiet:
             names = join_names(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
             message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
-        yield note("partitions-quiet", message, "to compact quiet partitions too, use --close-segments", quiet=quiet)
+        yield note("partitions-quiet", message, "to compact quiet partitions too, add --close-segments", quiet=quiet)
 
 
 def temporary_value_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:

@@ -41,7 +41,7 @@ class CompactCommands(Commands):
         matching: Names = OMITTED,
         partition: Numbers = OMITTED,
         wait: bool = False,
-        close_segments: bool | None = None,
+        close_segments: bool = False,
     ) -> Plan:
         """Compact topics now, whatever their dirty ratio.
 
@@ -52,8 +52,7 @@ class CompactCommands(Commands):
             matching: Select the topics that match this shell pattern, except internal topics.
             partition: Compact only this partition.
             wait: Wait until compaction has finished.
-            close_segments: Also compact the newest records of partitions that get no writes. Default: if the user may
-                write transactions. logctl nodes always do.
+            close_segments: Also compact the newest records of partitions that get no writes. logctl nodes always do.
         """
         return self._change("compact trigger", locals())
 

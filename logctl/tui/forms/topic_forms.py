@@ -128,7 +128,7 @@ class CompactForm(HandMadeForm):
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         values: dict[str, Any] = {name: texts_of(given.get(name)) for name in ("topics", "partition")}
         self.title, self.first_field = "Compact now", first_empty(values, "topics", "partition")
-        return values | {name: given.get(name) is not False for name in ("wait", "close_segments")}
+        return values | {"wait": given.get("wait") is not False, "close_segments": bool(given.get("close_segments"))}
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         partitions = "Compact only these partitions, such as 0,1."
@@ -142,10 +142,7 @@ class CompactForm(HandMadeForm):
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
-        request = change_request("compact trigger", **{**values, "close_segments": None})
-        if values["close_segments"]:  # the command's default, which needs no right to write
-            return request
-        return request._replace(arguments={**request.arguments, "close_segments": False})
+        return change_request("compact trigger", **values)
 
     def check(self, values: FieldValues) -> None:
         require(values, "topics", "name a topic")

@@ -195,7 +195,7 @@ def interrupt_trigger(kafka: Kafka, topic: str, number: int) -> None:
 
 def test_a_trigger_says_that_an_idle_topic_did_not_shrink_and_ends_on_a_busy_one(kafka: Kafka) -> None:
     own = compacted_topic(kafka, "prices")
-    idle = kafka("compact trigger prices --no-close-segments --wait -y", code=1).err
+    idle = kafka("compact trigger prices --wait -y", code=1).err
     assert "topic prices did not shrink" in idle
     assert "active segment" in idle
     with written_to(kafka, "prices"):

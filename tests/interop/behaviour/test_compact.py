@@ -45,9 +45,9 @@ def own_settings(logctl: Logctl, name: str) -> dict[str, str]:
 def test_a_topic_is_compacted_on_demand(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
     name = fresh("table")
     table(logctl, name)
-    fill(cluster, name)
+    fill(cluster, name)  # Apache Kafka keeps repeated keys in the active segment
     before = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
-    done = logctl("compact", "trigger", name, "--wait", "-y")
+    done = logctl("compact", "trigger", name, "--wait", "-y", code=4 if "apache" in cluster.name else 0)
     assert f"triggered the compaction of topic {name}" in done.err
     assert "MiB before, " in done.err
     after = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
@@ -123,7 +123,7 @@ def updates(logctl: Logctl, name: str, count: int, *configs: str) -> None:
 def test_a_trigger_fails_when_superseded_records_stay_in_the_active_segment(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("table")
     updates(logctl, name, 20_000)
-    failed = logctl("compact", "trigger", name, "--no-close-segments", "-y", code=1).err
+    failed = logctl("compact", "trigger", name, "-y", code=1).err
     assert "old records remain in partition 0" in failed
     assert "active segment" in failed
     assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
@@ -181,9 +181,9 @@ def test_a_quiet_partition_is_named_and_compacted_by_the_offered_command(logctl,
     write_hours_ago(cluster, name, 0, 4, *[("a", "v")] * 100)
     write_hours_ago(cluster, name, 0, 2, ("closes the segment", "v"))
     write_hours_ago(cluster, name, 1, 2, ("deleted", "secret"), *others, ("deleted", None))
-    preview = logctl("compact", "trigger", name, "--no-close-segments", "--dry-run", "-o", "json").json["consequences"]
+    preview = logctl("compact", "trigger", name, "--dry-run", "-o", "json").json["consequences"]
     assert {"quiet": {name: [0, 1]}} in [entry["fields"] for entry in preview]
-    result = logctl("compact", "trigger", name, "--no-close-segments", "--wait", "-y", "-o", "json", code=4).json
+    result = logctl("compact", "trigger", name, "--wait", "-y", "-o", "json", code=4).json
     [left] = result["remaining"]
     assert (result["complete"], left["fields"]["partitions"]) == (False, [1])
     logctl(*left["advice"].partition("logctl ")[2].split(), "-y")

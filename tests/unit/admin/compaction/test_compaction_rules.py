@@ -123,6 +123,7 @@ def test_a_restore_sends_all_values_and_closes_only_the_restored_triggers(monkey
         ({"leader": -1}, "b:0 has no leader"),
         ({"partitions": (0, 1)}, "b has no partition 1"),
         ({"obstacle": "no sizes"}, "no sizes"),
+        ({"marker": MarkerObstacle("no permission", "grant it")}, "cannot be closed: no permission"),
     ],
 )
 def test_an_obstacle_in_any_topic_refuses_the_trigger(monkeypatch, session, state, reason):
@@ -135,10 +136,11 @@ def test_an_obstacle_in_any_topic_refuses_the_trigger(monkeypatch, session, stat
         describe_each=Mock(answers=answers, missing=state.get("missing", {})),
         trigger_support=Mock(obstacle=state.get("obstacle")),
         open_triggers=state.get("triggers", {}),
+        marker_obstacle=state.get("marker"),
     )
     session.cluster.leaders[A0].node_id, session.cluster.leaders[B0].node_id = 0, state.get("leader", 1)
     with pytest.raises(LogctlError, match=reason):
-        CompactNow(("a", "b"), state.get("partitions", ())).resolve(session)
+        CompactNow(("a", "b"), state.get("partitions", ()), closes_segments="marker" in state).resolve(session)
 
 
 @pytest.mark.parametrize("lacking", [RATIO, SEGMENT, cleaner_settings.Trait.LOG_DIRS])
@@ -148,16 +150,6 @@ def test_a_trigger_needs_both_settings_and_the_sizes(monkeypatch, lacking):
 
     fix_results(monkeypatch, cleaner_settings, description_of=Mock(topic_setting=fact, fact=fact))
     assert cleaner_settings.trigger_support(None, ["a"], None).obstacle
-
-
-def test_segments_are_closed_by_default_unless_a_right_is_missing(monkeypatch, session):
-    fix_results(monkeypatch, compaction, marker_obstacle=None)
-    assert [CompactNow(("a",), (), True, wish)._closing(session, ["a"])[0] for wish in (None, False)] == [True, False]
-    fix_results(monkeypatch, compaction, marker_obstacle=MarkerObstacle("no permission", "grant it"))
-    assert CompactNow(("a",))._closing(session, ["a"]) == (False, "no permission; grant it")
-    with pytest.raises(AccessDenied) as refused:
-        CompactNow(("a",), closes_segments=True)._closing(session, ["a"])
-    assert refused.value.hint == "grant it"
 
 
 def test_temporary_values_without_a_journal_entry_stay_with_a_warning():

@@ -99,8 +99,8 @@ def test_without_the_right_to_write_markers_a_trigger_warns_and_an_erasure_is_re
     (file := tmp_path / "clerk.properties").write_text(login)
     file.chmod(0o600)
     as_clerk, preview = ("--command-config", file), ("compact", "trigger", "profiles", "--dry-run")
-    assert "--no-close-segments" in cluster.run(*preview).out
-    assert "segments stay uncompacted" in cluster.run(*preview, *as_clerk).err
+    assert "transaction marker" not in cluster.run(*preview).out
+    assert "transaction marker" in cluster.run(*preview, "--close-segments").out
     assert "transactional ids" in cluster.run(*preview, "--close-segments", *as_clerk, code=8).err
     assert "transactional ids" in erase(cluster, "profiles", *as_clerk, code=1).err
     assert len(cluster.records("profiles")) == 1
