@@ -1,8 +1,7 @@
 """Reports the records of `record consume` that could not be decoded, or that the filters could not examine.
 
 A key or value that cannot be decoded is reported with its partition and offset, also when a filter leaves its record
-out. With filters or several topics, plain text that --decode meets is reported once per topic. A pattern often takes in
-topics without schemas, so among several topics such text is also printed as text, and not as base64.
+out. With filters or several topics, plain text that --decode meets is reported once per topic.
 A record that cannot be examined is not printed, so a group stops before that record unless it may be skipped.
 """
 
@@ -10,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
@@ -47,7 +46,6 @@ class ReportedSelection:
         """The first offset and the end of the misses that the group has passed, by topic and partition."""
         self._passed_counts = Counter[str]()
         self._left_out: list[Record] = []
-        """The undecodable records since the last event that are left out of it, or printed as plain text."""
         self._doubts: list[tuple[int, str]] = []
         """The offset and the reason of each unexamined record since the last event."""
         self._failures = 0
@@ -84,8 +82,6 @@ class ReportedSelection:
     def printable(self, event: Delivered, is_last: bool) -> Delivered:
         """Return the event up to the record at which the group stops. `is_last`: reading ends with the event's last
         record, because -n is reached."""
-        if self._reads_several_topics and self.selection.reading.decodes(event.topic):
-            event = event._replace(records=list(map(self._with_plain_text, event.records)))
         if is_last and event.records:
             self._doubts = [doubt for doubt in self._doubts if doubt[0] < event.records[-1].offset]
             self._misses = [offset for offset in self._misses if offset < event.records[-1].offset]
@@ -93,14 +89,6 @@ class ReportedSelection:
             return event
         self._misses = [offset for offset in self._misses if offset < self._doubts[0][0]]
         return event._replace(records=[record for record in event.records if record.offset < self._doubts[0][0]])
-
-    def _with_plain_text(self, record: Record) -> Record:
-        for part in self.selection.reading.choice.parts:
-            if isinstance(data := getattr(record, part), UndecodedText):
-                self._left_out.append(record)
-                plain: dict[str, Any] = {part: bytes(data)}
-                record = record._replace(**plain)
-        return record
 
     def count_left_out(self, event: Delivered, consumer: Consumer) -> None:
         """Call this when the event is written. Raises OperationFailed, with the group's position at the record."""
@@ -130,15 +118,15 @@ class ReportedSelection:
             return binary
         records, self._left_out = [*event.records, *self._left_out], []
         summed_up = reading.choice.parts if self._reads_several_topics or self.selection.keep else ()
-        found = {
+        found = sorted(
             (record.offset, part, data.reason, part in summed_up and isinstance(data, UndecodedText))
             for record in records
             for part in ("key", "value")
             if isinstance(data := getattr(record, part), Undecodable)
-        }
+        )
         self._failures += len({offset for offset, *_ in found})
         warnings = [*binary, *reading.new_warnings()]
-        for offset, part, reason, is_plain in sorted(found):
+        for offset, part, reason, is_plain in found:
             place = f"partition {event.partition}, offset {offset}"
             if not is_plain:
                 warnings.append(f"topic {event.topic}, {place}: the {part} was not decoded: {reason}")

@@ -74,9 +74,10 @@ def test_decoding_keeps_the_matches_of_a_json_topic(record, registry, avro, targ
     assert "2 records could not be decoded" in done.err
     assert "logctl.format" in done.err
     assert (done.err.count("was not decoded"), done.err.count(f"topic {target} has plain text")) == (0, 1)
-    exported = record("consume", target, avro, *SEARCH, "--decode", "--registry", registry.url, "-o", "json")
+    by_rule = "-X", f"logctl.format={avro}:value=schema", "--registry", registry.url
+    exported = record("consume", target, avro, *SEARCH, *by_rule, "-o", "json")
     values = {line["topic"]: line["value"] for line in map(json.loads, exported.out.splitlines())}
-    assert values == {target: GERMAN, avro: {"country": "DE"}}
+    assert (exported.code, values) == (0, {target: GERMAN, avro: {"country": "DE"}})
     alone = record("consume", target, "--grep", "DE", "--decode", "--registry", registry.url)
     assert (alone.code, alone.err.count("was not decoded"), alone.err.count("has plain text")) == (4, 0, 1)
 
