@@ -28,7 +28,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.records.fast_search import prefilter
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.search_terms import Unexamined
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
@@ -175,11 +174,10 @@ class TopicScan(NamedTuple):
     def consumer(self, stop: Position | None = END, at_most: int | None = None) -> Consumer:
         """Return a consumer of the scan's partitions. It may leave out records that cannot match the search."""
         partitions = None if self.partition is None else (self.partition,)
-        timeout_s, selection, fast = max(1.0, self.deadline.timeout_s), self.selection, None
-        if selection is not None and selection.search is not None and selection.is_plain(self.topic):
-            fast = prefilter(selection.search.tree, selection.reading.decoder)
+        timeout_s = max(1.0, self.deadline.timeout_s)
+        prefilter_in = None if self.selection is None else self.selection.prefilter_in
         options = ConsumeOptions(stop=stop, partitions=partitions, at_most=at_most, timeout_s=timeout_s, rewinds=True)
-        consumer = Consumer(self.cluster, [self.topic], options._replace(prefilter_in=lambda topic: fast))
+        consumer = Consumer(self.cluster, [self.topic], options._replace(prefilter_in=prefilter_in))
         consumer.on_turn = self.check
         return consumer
 
