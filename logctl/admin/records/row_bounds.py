@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import operator
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property, reduce
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -37,6 +37,7 @@ from logctl.admin.records.search_terms import (
     TextTerm,
     TimestampTerm,
     Unexamined,
+    simple_terms,
 )
 from logctl.admin.records.search_tokens import number_of
 from logctl.schemas.codecs.id_headers import ID_HEADERS
@@ -120,24 +121,13 @@ _Test = Callable[[_Scan], Bounds]
 def candidates(tree: Term, decoder: PayloadDecoder) -> Prefilter:
     """Return the function that flags the rows which may match or may be unexamined."""
     test, parsers = _test_of(tree), {}
+    fields = [term.field for term in simple_terms(tree) if isinstance(term, FieldTerm)]
     for part in (KEY, VALUE):
-        if paths := [
-            field.path for field in (t.field for t in _field_terms(tree)) if field.path and field.part == part
-        ]:
+        if paths := [field.path for field in fields if field.path and field.part == part]:
             from logctl.admin.records.row_fields import FieldParser
 
             parsers[part] = FieldParser(paths)
     return lambda rows: test(_Scan(rows, decoder, parsers)).may_hold
-
-
-def _field_terms(term: Term) -> Iterator[FieldTerm]:
-    if isinstance(term, FieldTerm):
-        yield term
-    elif isinstance(term, Negation):
-        yield from _field_terms(term.term)
-    elif isinstance(term, AllOf | AnyOf):
-        for inner in term.terms:
-            yield from _field_terms(inner)
 
 
 def _test_of(term: Term) -> _Test:

@@ -31,7 +31,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from decimal import Decimal, InvalidOperation
 from itertools import chain
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from logctl.admin.listings.units import iso_time
 from logctl.admin.records.compared_documents import compared_document
@@ -65,12 +65,6 @@ _EPOCH_UNITS: Final = ((1e17, 1e-6), (1e14, 1e-3), (1e11, 1), (1e8, 1000))
 """The least number that counts nanoseconds, microseconds, milliseconds and seconds since 1970, and its unit in ms."""
 
 
-class SearchTerm(NamedTuple):
-    """One of the terms that must all hold, in words."""
-
-    description: str
-
-
 class RecordSearch:
     """Called with a record, returns whether the record matches. Raises Unexamined, and the error of a schema registry
     that does not answer. `hint`: advice for when nothing matches; may be empty. `marks`: what a view highlights."""
@@ -80,8 +74,6 @@ class RecordSearch:
         self._test = _test_of(tree, _Documents(decoder))
         self.tree = tree
         self.description = describe(tree)
-        parts = tree.terms if isinstance(tree, AllOf) else ()
-        self.terms = [SearchTerm(text) for text in list(map(_enclosed, parts)) or [self.description]]
         self.hint = hint_for(tree)
         self.marks = [re.compile(mark, re.IGNORECASE | re.DOTALL) for mark in _marks(tree) if mark]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from logctl.admin.records.record_fields import RecordField
@@ -56,3 +57,14 @@ class AnyOf(NamedTuple):
 
 
 Term = TextTerm | RegexTerm | FieldTerm | TimestampTerm | Negation | AllOf | AnyOf
+
+
+def simple_terms(term: Term | None) -> Iterator[TextTerm | RegexTerm | FieldTerm | TimestampTerm]:
+    """Yield the terms within all negations and combinations."""
+    if isinstance(term, Negation):
+        yield from simple_terms(term.term)
+    elif isinstance(term, AllOf | AnyOf):
+        for inner in term.terms:
+            yield from simple_terms(inner)
+    elif term is not None:
+        yield term

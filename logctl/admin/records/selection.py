@@ -15,7 +15,7 @@ from logctl.admin.records.decoding import is_text
 from logctl.admin.records.fast_search import prefilter
 from logctl.admin.records.filters import LONG_BYTES, Filters, Keep
 from logctl.admin.records.search import parse_search
-from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, RegexTerm, Term, TextTerm
+from logctl.admin.records.search_terms import FieldTerm, RegexTerm, Term, TextTerm, simple_terms
 from logctl.admin.records.text import DecodedJson, Undecodable
 
 if TYPE_CHECKING:
@@ -124,33 +124,24 @@ class RecordSelection:
         return record if self.keep is None or self.keep(record) else None
 
 
-def _parts_read_as_text(term: Term | None) -> Iterator[tuple[str, bool]]:
-    """Yield each whole key or value in which the term seeks a text, and whether binary data with a schema is fine."""
-    if isinstance(term, Negation):
-        yield from _parts_read_as_text(term.term)
-    elif isinstance(term, AllOf | AnyOf):
-        for inner in term.terms:
-            yield from _parts_read_as_text(inner)
-    elif isinstance(term, FieldTerm):
-        if term.field.part != "header" and term.field.path is None and term.operand:
+def _parts_read_as_text(tree: Term | None) -> Iterator[tuple[str, bool]]:
+    """Yield each whole key or value in which a term seeks a text, and whether binary data with a schema is fine."""
+    for term in simple_terms(tree):
+        if isinstance(term, TextTerm | RegexTerm):
+            yield "value", True
+        elif isinstance(term, FieldTerm) and term.field.part != "header" and term.field.path is None and term.operand:
             yield term.field.part, term.field.part == "value" or term.sign == "~"
-    elif isinstance(term, TextTerm | RegexTerm):
-        yield "value", True
 
 
-def _decoded_parts(term: Term | None, is_masked: bool) -> Iterator[str]:
-    """Yield the parts that the term sees through their schemas. Masks for fields decode a part for every term."""
-    if isinstance(term, Negation):
-        yield from _decoded_parts(term.term, is_masked)
-    elif isinstance(term, AllOf | AnyOf):
-        for inner in term.terms:
-            yield from _decoded_parts(inner, is_masked)
-    elif isinstance(term, FieldTerm):
-        is_regex = term.sign == "~" and bool(term.operand)
-        if term.field.part != "header" and (is_masked or is_regex or term.field.path is not None):
-            yield term.field.part
-    elif isinstance(term, TextTerm | RegexTerm):
-        yield from ("key", "value")
+def _decoded_parts(tree: Term | None, is_masked: bool) -> Iterator[str]:
+    """Yield the parts that the terms see through their schemas. Masks for fields decode a part for every term."""
+    for term in simple_terms(tree):
+        if isinstance(term, TextTerm | RegexTerm):
+            yield from ("key", "value")
+        elif isinstance(term, FieldTerm) and term.field.part != "header":
+            is_regex = term.sign == "~" and bool(term.operand)
+            if is_masked or is_regex or term.field.path is not None:
+                yield term.field.part
 
 
 class UnexaminedRecords:

@@ -221,5 +221,5 @@ def test_binary_data_is_found_by_its_hexadecimal_digits() -> None:
 def test_a_json_object_has_a_hint_with_field_searches_that_match():
     hint = parse_search('{"name": "Ann B", "id": 4}').hint
     assert hint.endswith('$.name=="Ann B" $.id==4')
-    assert len(parse_search(hint.partition("search for ")[2]).terms) == 2
+    assert len(parse_search(hint.partition("search for ")[2]).tree.terms) == 2
     assert parse_search("[4]").hint == parse_search("Ann").hint == ""
