@@ -385,9 +385,9 @@ KNOWN_LINES: Final = {
     "topic alter TOPIC --append=SETTING": "config append --topic TOPIC SETTING",
     "topic alter TOPIC --subtract=SETTING": "config subtract --topic TOPIC SETTING",
     **{
-        f"topic list|ls {topic} {short}|{long}": f"topic describe {topic} {long}"
+        f"topic list|ls{topic} {short}|{long}": f"topic describe{topic} {long}"
         for short, long in _PARTITION_FAULTS.items()
-        for topic in ("", "TOPIC")
+        for topic in ("", " TOPIC")
     },
     **{
         f"{noun} config|configs {verb} ID {slots}": f"config {meant} {option} ID {rest}"

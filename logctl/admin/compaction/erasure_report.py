@@ -31,7 +31,7 @@ def service_findings(session: Session, subject: str, proof: Step) -> Iterator[Co
 def remaining_traces(
     session: Session, proof: Step, settings: Mapping[str, str], found: KeySearchResult
 ) -> Iterator[Consequence]:
-    """Yield the traces on the brokers, and the copies that services know."""
+    """Yield the traces on the brokers, and the copies in backups and mirrors."""
     yield from broker_traces(proof.arguments["topic"], settings, found, now_ms())
     yield from service_findings(session, "erasure", proof)
 
