@@ -22,7 +22,7 @@ from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUna
 from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, Forms, MaskedPayload, Undecodable
 from logctl.admin.records.topic_formats import BY_ID, FORMAT_PROPERTY, TopicFormat, formats_of, schema_file_of
 from logctl.common.errors import LogctlError, UsageError
-from logctl.schemas.codecs.id_headers import id_header
+from logctl.schemas.codecs.id_headers import id_header, may_have_schema_id
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -35,7 +35,7 @@ _MASK: Final = MASK.encode()
 class DecodingChoice(NamedTuple):
     """What a command adds to the context. By part, 'key' or 'value': `forms` take the place of the rules of
     logctl.format, and `files` are schema files. `parts`: those that schemas decode. `reads_internal`: internal topics
-    are decoded also without `parts`."""
+    are decoded also without `parts`. `by_id_only`: those of `parts` that stay as stored without a schema id."""
 
     forms: Mapping[str, str] = {}
     parts: Collection[str] = ()
@@ -43,6 +43,7 @@ class DecodingChoice(NamedTuple):
     proto_path: tuple[str, ...] = ()
     avro_json: bool = False
     reads_internal: bool = False
+    by_id_only: Collection[str] = ()
 
 
 class _TopicDecoding(NamedTuple):
@@ -222,6 +223,9 @@ class RecordReading:
         return None
 
     def _decoded(self, stored: Record, part: str, file: FileReading | None) -> bytes | None:
+        as_stored: bytes | None = getattr(stored, part)
+        if part in self.choice.by_id_only and not (as_stored and may_have_schema_id(as_stored, stored.headers, part)):
+            return as_stored
         try:
             if file is not None:
                 return file.decode(stored, self.choice.avro_json)

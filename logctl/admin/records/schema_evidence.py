@@ -10,20 +10,12 @@ from logctl.admin.contexts.session import SILENT, Session
 from logctl.admin.records.key_placement import newest_records
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
-from logctl.schemas.codecs.id_headers import id_header
-from logctl.wire.records import Headers
+from logctl.schemas.codecs.id_headers import may_have_schema_id
 
 _LOOK_UP_S: Final = 0.5
 _OFFSETS: Final = 3
 """The last offset of a partition may be a transaction marker or a tombstone."""
-_PREFIX_BYTES: Final = 5
 _NUMBER_BYTES: Final = 8
-
-
-def may_have_schema_id(value: bytes, headers: Headers) -> bool:
-    """Return whether a value begins with a zero byte and an id, or has an id header."""
-    has_prefix = len(value) >= _PREFIX_BYTES and value[0] == 0 and any(value[1:_PREFIX_BYTES])
-    return has_prefix or id_header(headers, "value") is not None
 
 
 def missing_id_warning(session: Session, topic: str) -> str:

@@ -48,6 +48,7 @@ class RecordForm(str, Enum):  # noqa: UP042 - Typer shows the values of a str en
 
 class Form(str, Enum):  # noqa: UP042
     STRING = "string"
+    AUTO = "auto"
     HEX = "hex"
     BASE64 = "base64"
     JSON = "json"
@@ -71,8 +72,8 @@ def _if_given(context: typer.Context, parameter: typer.CallbackParam, form: Form
 
 
 _FORMAT_HELP = (
-    "Encoding of record {}. Numbers are those of Java's serializers; filters see numbers as text, and msgpack and cbor "
-    "as JSON."
+    "Encoding of record {}. auto decodes those with a schema id, and prints the others as stored. Numbers are those of "
+    "Java's serializers; filters see numbers as text, and msgpack and cbor as JSON."
 )
 KeyFormat = Annotated[Form | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"), callback=_if_given)]
 ValueFormat = Annotated[
@@ -311,10 +312,10 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     _check_group(given.group, given.count, partitions)
     form, is_shared = given.form, given.share_group is not None
     flags = {part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag}
-    printed = _printed(form, _shape(given), given.formatter, flags, given.null_value, is_shared)
     reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
     decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
     selection = _selection(session, given, flags, decoded, reading)
+    printed = _printed(form, _shape(given), given.formatter, _without_auto(flags), given.null_value, is_shared)
     idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
     at_most = given.at_most if given.newest is None else given.newest
     options = _options(session, span, partitions, at_most, given.isolation, given.follow, idle)
@@ -369,8 +370,9 @@ def _selection(
     from logctl.admin.records.reading import DecodingChoice, RecordReading
     from logctl.admin.records.selection import RecordSelection
 
-    forms = {"key": "string", "value": "string"} if given.form is RecordForm.RAW else flags
-    choice = DecodingChoice(forms, decoded, reading.files, reading.proto_path, reading.avro_json)
+    forms = {"key": "string", "value": "string"} if given.form is RecordForm.RAW else _without_auto(flags)
+    by_id_only = [part for part, form in flags.items() if form == Form.AUTO]
+    choice = DecodingChoice(forms, decoded, reading.files, reading.proto_path, reading.avro_json, by_id_only=by_id_only)
     filters = Filters(*fields, given.tombstones, given.invert)
     selection = RecordSelection(
         RecordReading(session.target, session.connection_settings, choice), filters, given.search
@@ -407,17 +409,24 @@ def _decoded_parts(
 ) -> list[str]:
     """Return the parts to decode. Raises UsageError for a format that shows stored bytes instead."""
     wanted = {part: is_wanted or reading.files[part] is not None for part, is_wanted in wanted.items()}
-    if reading.avro_json and not any(wanted.values()):
+    decoded = [part for part, is_wanted in wanted.items() if is_wanted or flags.get(part) == Form.AUTO]
+    if reading.avro_json and not decoded:
         raise UsageError("--avro-json needs a schema", "add --decode or --schema-file")
     for part, is_wanted in wanted.items():
         chosen = flags.get(part, "string")
-        if is_wanted and (chosen not in ("string", "json") or form is RecordForm.RAW):
+        allowed = ("string", "json") if reading.files[part] else ("string", "json", "auto")
+        if is_wanted and (chosen not in allowed or form is RecordForm.RAW):
             other = "-o raw" if form is RecordForm.RAW else f"--{part}-format {chosen}"
             by_id, by_file = ("--decode-key", "--key-schema-file") if part == "key" else ("--decode", "--schema-file")
             raise UsageError(f"{by_file if reading.files[part] else by_id} cannot be combined with {other}")
         if chosen not in _OUTPUT_FORMATS and form is RecordForm.RAW:
             raise UsageError(f"--{part}-format {chosen} cannot be combined with -o raw")
-    return [part for part, is_wanted in wanted.items() if is_wanted]
+    return decoded
+
+
+def _without_auto(flags: dict[str, str]) -> dict[str, str]:
+    """Return the formats in which the parts are printed; `auto` only chooses the records to decode."""
+    return {part: "string" if form == Form.AUTO else form for part, form in flags.items()}
 
 
 def _check_newest(given: SimpleNamespace) -> None:

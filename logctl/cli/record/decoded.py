@@ -157,5 +157,7 @@ class ReportedSelection:
         if undecoded:
             hint = "-o json prints undecodable keys and values as base64, which `record produce --json` reads"
             if self._plain_topics:
-                hint = "to decode only some topics, replace --decode with -X logctl.format=TOPIC:value=schema"
+                hint = (
+                    "--value-format auto decodes only the values that have a schema id, and so does --key-format auto"
+                )
             raise PartialFailure(undecoded, [], f"{hint}; {TOPIC_FORMAT_ADVICE}")

@@ -15,7 +15,6 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.records.key_placement import PartitionerChoice, quoted_key, replacement_warning
 from logctl.admin.records.numbers import number_text
-from logctl.admin.records.schema_evidence import may_have_schema_id
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
 from logctl.cli.record import input as intake
 from logctl.cli.record.key_routing import KeyRouter
@@ -28,6 +27,7 @@ from logctl.client.producing.producer import ProduceOptions, Producer, Tally
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.files.text import STDIN, source_name
+from logctl.schemas.codecs.id_headers import may_have_schema_id
 
 if TYPE_CHECKING:
     from logctl.cli.record.csv_input import CsvFile

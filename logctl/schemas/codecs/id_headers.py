@@ -42,6 +42,12 @@ def id_header(headers: _Headers, part: str) -> bytes | None:
     return next((value for key, value in reversed(headers) if key == name), None)
 
 
+def may_have_schema_id(data: bytes, headers: _Headers, part: str = "value") -> bool:
+    """Return whether a key or value begins with a zero byte and an id, or has an id header."""
+    has_prefix = len(data) >= 5 and data[0] == 0 and any(data[1:5])
+    return has_prefix or id_header(headers, part) is not None
+
+
 def with_id_header(headers: _Headers, part: str, header: bytes | None) -> tuple[tuple[str, bytes | None], ...]:
     """Return the headers with this id header of the part, or with none."""
     if id_header(headers, part) == header:

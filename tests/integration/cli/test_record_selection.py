@@ -72,7 +72,7 @@ def test_decoding_keeps_the_matches_of_a_json_topic(record, registry, avro, targ
     done = record("consume", target, avro, *SEARCH, "--decode", "--registry", registry.url)
     assert (done.code, done.out.split(), "examined" in done.err) == (4, [GERMAN, GERMAN], False)
     assert "2 records could not be decoded" in done.err
-    assert "logctl.format" in done.err
+    assert "--value-format auto" in done.err
     assert (done.err.count("was not decoded"), done.err.count(f"topic {target} has plain text")) == (0, 1)
     by_rule = "-X", f"logctl.format={avro}:value=schema", "--registry", registry.url
     exported = record("consume", target, avro, *SEARCH, *by_rule, "-o", "json")
@@ -80,6 +80,16 @@ def test_decoding_keeps_the_matches_of_a_json_topic(record, registry, avro, targ
     assert (exported.code, values) == (0, {target: GERMAN, avro: {"country": "DE"}})
     alone = record("consume", target, "--grep", "DE", "--decode", "--registry", registry.url)
     assert (alone.code, alone.err.count("was not decoded"), alone.err.count("has plain text")) == (4, 0, 1)
+
+
+@pytest.mark.parametrize("strict", [(), ("--decode",)])
+def test_the_format_auto_exports_topics_with_and_without_schemas(record, registry, avro, target, strict):
+    record("produce", target, stdin=lines([GERMAN, SPANISH]))
+    options = *SEARCH, *strict, "--value-format", "auto", "--registry", registry.url, "-o", "json"
+    exported = record("consume", target, avro, *options)
+    values = {line["topic"]: line["value"] for line in map(json.loads, exported.out.splitlines())}
+    assert (exported.code, values) == (0, {target: GERMAN, avro: {"country": "DE"}})
+    assert "decoded" not in exported.err
 
 
 @pytest.mark.parametrize("form", ["avro", "Protobuf"])
