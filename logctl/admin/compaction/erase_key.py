@@ -52,7 +52,9 @@ class EraseKey(NamedTuple):
             )
         if any(records.uncovered for records in found.replicas.values()):
             for finding in service_findings(session, "tombstones", self._proof()):
-                raise OperationFailed(finding.message, finding.advice)
+                if finding.kind != "unknown":
+                    raise OperationFailed(finding.message, finding.advice)
+                session.front_end.warn(f"{finding.message}; a mirror that fills the topic stops at a tombstone")
         trigger = CompactNow((self.topic,), tuple(numbers), True, True).resolve(session) if numbers else whole
 
         def plan(snapshot: Snapshot) -> Plan:

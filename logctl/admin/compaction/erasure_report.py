@@ -24,8 +24,7 @@ def service_findings(session: Session, subject: str, proof: Step) -> Iterator[Co
         try:
             yield from service.assess(Plan(subject, steps=(proof,)), session)
         except LogctlError as error:
-            if subject == "erasure":
-                yield warning("unknown", f"not all backups and mirrors were checked: {error.message}")
+            yield warning("unknown", f"not all backups and mirrors were checked: {error.message}")
 
 
 def remaining_traces(

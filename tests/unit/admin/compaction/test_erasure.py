@@ -141,3 +141,13 @@ def test_the_report_has_the_last_horizon_of_the_tombstones():
     found = KeySearchResult({LEADER: KeyRecords(0, set(), True, 900), FOLLOWER: ERASED}, {})
     traces = broker_traces("t", {"delete.retention.ms": "50", "file.delete.delay.ms": "7"}, found, 100)
     assert [trace.fields["until_ms"] for trace in traces] == [900, 107]
+
+
+def test_mirrors_that_cannot_be_checked_give_a_warning_before_the_tombstone(monkeypatch):
+    mirrors = Mock(**{"assess.side_effect": OperationFailed("no answer")})
+    monkeypatch.setattr("logctl.admin.compaction.erasure_report.hooks", lambda *_: [mirrors])
+    fix_results(monkeypatch, erase_key, settings_of={}, search_replicas=KeySearchResult({LEADER: VALUE}, {}))
+    monkeypatch.setattr(compaction.CompactNow, "resolve", lambda *_: Mock())
+    session = Mock()
+    EraseKey("t", KEY, "text").resolve(session)
+    assert "no answer" in session.front_end.warn.call_args.args[0]
