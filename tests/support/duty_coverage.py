@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 FOLDERS = ("topics", "configs", "moves", "compaction", "acls", "quotas", "users", "groups", "effects", "changes")
-FOLDERS += ("lag", "journal", "partitions", "copying")
+FOLDERS += ("lag", "journal", "partitions", "copying", "state")
 TRACED_TESTS = ("tests/integration/admin/", *(f"tests/unit/admin/{folder}/" for folder in FOLDERS))
 
 
