@@ -102,6 +102,7 @@ _ROWS: Final[dict[str, Meaning]] = {
         for noun in ("audit", "context", "metrics", "playbook", "reassign", "reassign throttle", "schema")
     },
     "context create": "context add",
+    "context add --registry|--schema-registry|--schema-registry-url": Advice("use -X schema.registry.url=URL"),
     "context delete": "context remove",
     "connect plugin delete": "connect plugin remove",
     # Topics and records.

@@ -48,6 +48,9 @@ class Position(NamedTuple):
 BEGINNING: Final = Position(PositionKind.BEGINNING)
 END: Final = Position(PositionKind.END)
 
+_DAY_MS: Final = 86_400_000
+_LAST_DAY_MS: Final = 253_402_214_400_000
+"""9999-12-31, which has no next day."""
 _OFFSET_DIGITS: Final = 12
 
 
@@ -86,6 +89,21 @@ def parse_position(text: str) -> Position:
             "for a position in a partition, write beginning, end, an offset, -N for the last N records, or a time "
             "like 2026-01-31T12:00:00Z, 22:00 or '10m ago'",
         ) from None
+
+
+def empty_range_warning(start: Position, stop: Position | None) -> str:
+    """Return the warning for two times between which no record can lie, or else an empty text."""
+    if stop is None or not (start.kind is stop.kind is PositionKind.TIME) or start.value < stop.value:
+        return ""
+    if start.value > stop.value:
+        return "the range of times is empty, because its start is after its end; give the earlier time first"
+    fault = "the range of times is empty, because it ends where it starts"
+    if start.value % _DAY_MS or not 0 <= start.value < _LAST_DAY_MS:
+        return f"{fault}; the end is not included, so give a later end"
+    from datetime import date, timedelta
+
+    next_day = date(1970, 1, 2) + timedelta(milliseconds=start.value)
+    return f"{fault}; a date means 00:00 UTC, so for that whole day end the range with --to {next_day}"
 
 
 def parse_spans(offsets: str) -> dict[int, tuple[int, int]]:

@@ -25,7 +25,7 @@ from logctl.admin.copying.source import (
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.key_placement import partition_count, partitioner_choice, topic_layout
-from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt
+from logctl.admin.records.placement_rule import KeyLayout, Placement, placement_doubt, returned_keys_doubt
 from logctl.admin.records.record_view import find_registry
 from logctl.admin.records.selection import FORMAT_ADVICE, SKIP_OPTION, UnexaminedRecords
 from logctl.admin.restoring.interim import is_compacting, is_expiring, limit_of
@@ -159,7 +159,7 @@ def _merged_keys(copy: RecordCopy, sample: _Sample, partitions: int) -> Iterator
 def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample: _Sample) -> Iterator[Consequence]:
     """Warn if copies may be separated from the other records of their keys."""
     placement = Placement(copy["partitioner"], copy["keeps_partitions"])
-    if not sample.sources or (copy["to_origin"] and placement.keeps_partitions):
+    if not sample.sources:
         return
     choice = partitioner_choice(session, copy["given"].get("partitioner"))
     if placement.keeps_partitions:
@@ -169,7 +169,12 @@ def _misplaced_keys(session: Session, source: Session, copy: RecordCopy, sample:
     for name, target in copy["targets"].items():
         count = target["partitions"]
         held = KeyLayout((), count) if target["is_empty"] else topic_layout(session.cluster, name, count)
-        if message := placement_doubt(name, placement, choice, held, of_source, "--partitioner "):
+        if copy["to_origin"] and placement.keeps_partitions:
+            returned = {(key, number) for key, (topic, number) in sample.sources if topic == name}
+            message = returned_keys_doubt(name, returned, held, placement.partitioner)
+        else:
+            message = placement_doubt(name, placement, choice, held, of_source, "--partitioner ")
+        if message:
             yield warning("keys-misplaced", message, topic=name)
     session.deadline.renew()
     source.deadline.renew()

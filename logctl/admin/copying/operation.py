@@ -52,7 +52,7 @@ from logctl.admin.topics.seals import own_settings
 from logctl.client.consuming.consumer import ConsumeOptions, partition_counts
 from logctl.client.deadline import now_ms
 from logctl.client.names import check_name, or_near
-from logctl.client.positions import PositionKind, parse_position, parse_spans, ranges
+from logctl.client.positions import PositionKind, empty_range_warning, parse_position, parse_spans, ranges
 from logctl.common.errors import AccessDenied, Declined, NotFound, OperationFailed, StalePlan, UsageError
 
 _ON_REQUEST: Final = "--allow-repeats turns transactions off"
@@ -254,8 +254,7 @@ class CopyRecords(NamedTuple):
                 checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
             )
         if selection.unrouted and not (selection.origins or self.group):
-            hint = "name a target instead; Connect needs errors.deadletterqueue.context.headers.enable=true"
-            raise OperationFailed("; ".join(selection.unrouted_sentences()), hint)
+            raise OperationFailed("; ".join(selection.unrouted_sentences()), selection.unrouted_hint(session))
         warnings += [*selection.warnings, *selection.unrouted_sentences()]
         warnings += self._redrive_warnings(session, selection)
         names = [self.target] if self.target else sorted(selection.origins)
@@ -310,6 +309,9 @@ class CopyRecords(NamedTuple):
     def _warnings(self, source: Session, is_same_cluster: bool) -> Iterator[str]:
         """Yield the warnings about the request. Raises UsageError for a topic that would be copied onto itself."""
         yield from plain_filters(self.filters).warnings()
+        span = self._range()
+        if warning := empty_range_warning(span.start, span.stop):
+            yield warning
         if record_settings(source.target, source.connection_settings).masks:
             yield "the masking rules apply only to the filters: the copies have the unmasked data"
         if is_same_cluster and self.source == self.target:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.copying.checks import ABSENT_ORIGIN
-from logctl.admin.copying.origins import MissingParts, origin_of
+from logctl.admin.copying.origins import NO_HEADER, MissingParts, origin_of
 from logctl.admin.copying.source import batch_records, committed_reader, examined
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.client.admin.offsets import fetch_offsets
@@ -41,6 +41,7 @@ class CopySelection:
         self.missing = MissingParts()
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
+        self._absent: list[str] = []
         self._examples: dict[str, str] = {}
         self._origin_headers: dict[str, str] = {}
         committed = self._offsets_of(group) if group else {}
@@ -126,12 +127,23 @@ class CopySelection:
 
     def leave_out(self, obstacles: dict[str, str]) -> None:
         """Count the dead letters of these origins as unrouted. `obstacles`: the reason by origin."""
-        absent = sorted(name for name in obstacles if obstacles[name] == ABSENT_ORIGIN and self._origin_headers[name])
+        self._absent = sorted(name for name in obstacles if obstacles[name] == ABSENT_ORIGIN)
+        absent = [name for name in self._absent if self._origin_headers[name]]
         self.missing_origins = [f"{self._origin_headers[name]}={name}" for name in absent]
         for reason in sorted({*obstacles.values()}):
             names = sorted(name for name in obstacles if obstacles[name] == reason)
             text = f"{reason} ({join_names(names)})"
             self.unrouted[text], self._examples[text] = sum(map(self.origins.pop, names)), self._examples[names[0]]
+
+    def unrouted_hint(self, session: Session) -> str:
+        """Return what to do if no dead letter can go back. `session` is that of the origins' cluster."""
+        hint = "name a target instead of --to-origin"
+        if self._absent:
+            command = command_for(session.target, f"logctl topic create {self._absent[0]}")
+            hint = f"create each missing origin first, as with `{command}`, or {hint}"
+        if NO_HEADER in self.unrouted:
+            hint += "; Connect needs errors.deadletterqueue.context.headers.enable=true"
+        return hint
 
     def unrouted_sentences(self) -> Iterator[str]:
         for reason, count in self.unrouted.items():

@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.search_terms import Unexamined
+from logctl.client.consuming.abort_watch import AbortWatch
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.consuming.span_reader import Notice
 from logctl.client.consuming.time_search import resolve
@@ -61,6 +62,7 @@ _PORTION_BYTES: Final = 16 << 20
 _GROWTH: Final = 5
 _WHOLE_BYTES_MAX: Final = 1 << 20
 _MASK: Final = MASK.encode()
+_ABORTED: Final = "records of aborted transactions are included; `record consume --isolation read_committed` omits them"
 
 
 class BrowsedRecord(NamedTuple):
@@ -300,6 +302,7 @@ def follow(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
     scan.check()
     consumer.take(places, {(scan.topic, number): offset for number, offset in page.high.items()}, scan.deadline)
     reading = _Portion(scan, page)
+    consumer.on_walked = reading.aborts.walked
     page = page._replace(is_full=False, is_followed=True)
     yield page
     for event in consumer.read():
@@ -319,6 +322,7 @@ def follow(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
             high={**page.high, number: end},
             progress=reading.progress,
             start=None if dropped else page.start,
+            notices=reading.with_aborted(page.notices),
         )
         yield page
 
@@ -414,6 +418,7 @@ class _Portion:
         self.progress = page.progress._replace(total=page.progress.covered + ahead)
         self.notices = page.notices
         self.whole_bytes = _whole_bytes(page.records)
+        self.aborts = AbortWatch()
         self._scan = scan
         self._at_least = at_least
         self._offsets = 0
@@ -434,6 +439,7 @@ class _Portion:
         if self._consumer is None or not scan.is_search:  # a consumer prefilters only after its first records
             self._consumer, self._scanned = scan.consumer(at_most=None if scan.is_search else count), 0
         consumer = self._consumer
+        consumer.on_walked = self.aborts.walked
         places = {(scan.topic, number): span for number, span in spans.items()}
         firsts = {place: span[0] for place, span in places.items()}
         consumer.take(list(places), firsts, scan.deadline, {place: span[1] for place, span in places.items()})
@@ -445,7 +451,13 @@ class _Portion:
                 yield self.notices
             else:
                 self._found.setdefault(event.partition, []).extend(self.kept(event, consumer))
+        self.aborts.settle(scan.cluster)
+        self.notices = self.with_aborted(self.notices)
         self.progress = self.progress._replace(covered=before + count)
+
+    def with_aborted(self, notices: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the notices, with the notice of aborted records if such a record was listed or counted."""
+        return (_ABORTED, *notices) if self.aborts.has_aborted and _ABORTED not in notices else notices
 
     def kept(self, event: Delivered, consumer: Consumer) -> list[BrowsedRecord]:
         """Return the records that are looked for, masked and, where they are large, cut."""
@@ -462,6 +474,8 @@ class _Portion:
             matched += prepared is not None
             if prepared is not None and self._at_least is not None:
                 found.append(self._fitted(scan.browsed(event.partition, stored, prepared)))
+        if matched:
+            self.aborts.shown((event.topic, event.partition), consumer.batch)
         scanned, self._scanned = consumer.scanned - self._scanned, consumer.scanned
         self._read_records += len(event.records)
         progress = self.progress

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.records.decoding import PayloadDecoder, UndecodedText, is_text
 from logctl.admin.records.literal_text import stored_texts
+from logctl.admin.records.number_headers import readable_header
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined
@@ -231,5 +232,6 @@ def _of_headers(text: str) -> Keep:
         return lambda record: any(found == name for found, _ in record.headers)
     matches = text_matcher(pattern)
     return lambda record: any(
-        found == name and value is not None and bool(matches(matched_text(value))) for found, value in record.headers
+        found == name and value is not None and bool(matches(matched_text(readable_header(name, value))))
+        for found, value in record.headers
     )

@@ -13,6 +13,7 @@ from typing import Final
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.decoding import PayloadDecoder, is_text
 from logctl.admin.records.json_layout import json_lines
+from logctl.admin.records.number_headers import readable_headers
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.wire.records import Record
 
@@ -113,7 +114,8 @@ def containing(text: str, decoder: PayloadDecoder) -> Callable[[Record], bool]:
             return True
         if not record.headers:
             return False
-        pairs = (f"{name}={'null' if data is None else data.decode(errors='replace')}" for name, data in record.headers)
+        shown = readable_headers(record.headers)
+        pairs = (f"{name}={'null' if data is None else data.decode(errors='replace')}" for name, data in shown)
         return search(", ".join(pairs)) is not None or any(is_in(data) for _, data in record.headers)
 
     return test

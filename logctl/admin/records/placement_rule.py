@@ -81,6 +81,13 @@ class KeyLayout:
             return self.fitting if self.count**keys >= _CHANCE_ODDS else []
         return [name for name in self.fitting if gcd(*self._differences[name]) ** max(keys - 1, 0) >= _CHANCE_ODDS]
 
+    def fits_growth(self, partitioner: str, count: int) -> bool:
+        """Return whether the partitioner puts every key where it lies, among `count` partitions or one lower number."""
+        pairs = zip(self._differences[partitioner], self._hashed, strict=True)
+        old = [(difference, number) for difference, (_, number) in pairs if difference % count]
+        divisor, highest = gcd(*(pair[0] for pair in old)), max((pair[1] for pair in old), default=0)
+        return any(divisor % earlier == 0 for earlier in range(highest + 1, count))
+
     def fits_count(self, count: int) -> bool:
         """Return whether some partitioner puts every key where it lies, among `count` partitions."""
         return self.highest < count and not all(self.misplaced(name, count) for name in KEY_HASHES)
@@ -139,6 +146,28 @@ def placement_doubt(
     return (
         f"neither the source's keys nor those of topic {topic} show a partitioner, so {name} "
         f"({KEY_HASHES[name].clients}) places the keys; if the topic's producers use another, give {option}NAME"
+    )
+
+
+def returned_keys_doubt(topic: str, returned: KeySample, target: KeyLayout, preferred: str) -> str:
+    """Return a warning if dead letters go to partitions in which their keys no longer belong, and otherwise ''.
+    `returned`: the keys with the partitions that their headers name. `preferred`: the most likely partitioner."""
+    count = target.count or 1
+    letters, both = KeyLayout(returned, count), KeyLayout({*returned, *target.sample}, count)
+    names = target.evident or sorted(KEY_HASHES, key=lambda name: name != preferred)
+    if both.fits_count(count):
+        return ""
+    grown = [name for name in names if both.fits_growth(name, count)]
+    keys = {key for key, _ in returned}
+    elsewhere = {key for key, number in target.sample if key in keys and (key, number) not in returned}
+    name = (grown or names)[0]
+    if not (letters.misplaced(name, count) and (grown or target.evident or elsewhere)):
+        return ""
+    cause = ", probably because partitions were added" if grown else ""
+    return (
+        f"the headers name other partitions of topic {topic} than the partitioner {name} chooses for their keys{cause}"
+        f", so a key's records will lie in two partitions; to send the records where {name} "
+        f"({KEY_HASHES[name].clients}) puts their keys now, give --partitioner {name}"
     )
 
 

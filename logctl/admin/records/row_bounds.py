@@ -18,6 +18,7 @@ import numpy as np
 
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.literal_text import HEXADECIMAL
+from logctl.admin.records.number_headers import NAME_PARTS, NUMBER_HEADERS
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.row_literals import (
     Needle,
@@ -55,6 +56,7 @@ _ESCAPES: Final = (Needle.exact(b"\\u"), Needle.exact(b"\x7f"))
 _NEEDLESS_ESCAPES: Final = (Needle.exact(b"\\u"), Needle.exact(b"\\/"))
 """A regular expression also sees a part without these: see `literal_text.stored_texts`."""
 _ID_HEADERS: Final = [Needle.exact(name.encode()) for name in ID_HEADERS.values()]
+_NUMBER_HEADERS: Final = [Needle.exact(part.encode()) for part in NAME_PARTS]
 _WITH_ID: Final = b"\0\0\0\0\1\0"
 _WITHOUT_ID: Final = Record(0, 0, b"{}", b"{}", ())
 _NUMBER_SIGNS: Final = {**COMPARISONS, "=": operator.eq, "!=": operator.ne}
@@ -97,13 +99,15 @@ class _Scan:
         return with_any(_ID_HEADERS if len(self.rows.header_names.row) else (), self.rows)
 
     @cached_property
-    def with_schema(self) -> Flags:
-        return self.described(KEY) | self.described(VALUE) | self.described(HEADER)
+    def decoded(self) -> Flags:
+        """The rows with a part that a schema may describe, or with a header that may hold a binary number."""
+        with_number = with_any(_NUMBER_HEADERS if len(self.rows.header_names.row) else (), self.rows)
+        return self.described(KEY) | self.described(VALUE) | self.described(HEADER) | with_number
 
     @cached_property
     def shown_differently(self) -> Flags:
         """The rows that a view may show with words that they do not contain."""
-        return self.with_schema | with_any(_ESCAPES, self.rows)
+        return self.decoded | with_any(_ESCAPES, self.rows)
 
     @cached_property
     def with_escapes(self) -> Flags:
@@ -141,7 +145,7 @@ def _test_of(term: Term) -> _Test:
         return _text(term.text)
     if isinstance(term, RegexTerm):
         required = RequiredTexts(literals_of_regex(term.pattern))
-        return lambda scan: Bounds(required.rows(scan.rows) | scan.with_schema | scan.with_escapes, scan.every_row)
+        return lambda scan: Bounds(required.rows(scan.rows) | scan.decoded | scan.with_escapes, scan.every_row)
     if isinstance(term, TimestampTerm):
         return _timed(term)
     return _whole_part(term) if term.field.path is None else _json_field(term)
@@ -194,6 +198,8 @@ def _whole_part(term: FieldTerm) -> _Test:
     texts = literals(term.operand) if literals else []
     if term.sign == "==" and "\\" not in term.operand:
         texts = term.operand.split('"')
+    if term.field.header in NUMBER_HEADERS:
+        texts = []
     required = [RequiredTexts(texts), RequiredTexts([term.field.header])]
     takes_null, takes_only_empty = holds(None), term.sign == "=" and not term.operand
     fails_only_null = term.sign == "~" and not term.operand and part != HEADER

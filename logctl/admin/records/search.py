@@ -38,6 +38,7 @@ from logctl.admin.records.compared_documents import compared_document
 from logctl.admin.records.decoding import PayloadDecoder, is_text
 from logctl.admin.records.filters import LONG_BYTES, NO_SCHEMAS, Keep, check_decoded, matched_text, regex_test
 from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern, printed_texts, stored_texts
+from logctl.admin.records.number_headers import readable_header, readable_headers
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search_hints import exact_term as exact_term
@@ -254,7 +255,9 @@ def _matching(pattern: re.Pattern[str], decoder: PayloadDecoder) -> Keep:
         texts = chain(stored_texts(data), decoded_texts(data, decoder), printed_texts(data, decoder))
         return any(map(pattern.search, texts))
 
-    return lambda record: is_in(record.key) or is_in(record.value) or any(is_in(data) for _, data in record.headers)
+    return lambda record: (
+        is_in(record.key) or is_in(record.value) or any(is_in(data) for _, data in readable_headers(record.headers))
+    )
 
 
 def _timed(term: TimestampTerm) -> Keep:
@@ -275,12 +278,12 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
         if field.part != HEADER:
             return regex_test(re.compile(term.operand, re.DOTALL).search, field.part, documents.decoder)
         return lambda record: any(
-            name == field.header and value is not None and any(map(holds, stored_texts(value)))
+            name == field.header and value is not None and any(map(holds, stored_texts(readable_header(name, value))))
             for name, value in record.headers
         )
     if field.part == HEADER:
         return lambda record: any(
-            name == field.header and holds(None if value is None else matched_text(value))
+            name == field.header and holds(None if value is None else matched_text(readable_header(name, value)))
             for name, value in record.headers
         )
     data_of = operator.attrgetter(field.part)

@@ -14,6 +14,7 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.records.decoding import is_text
 from logctl.admin.records.fast_search import prefilter
 from logctl.admin.records.filters import LONG_BYTES, Filters, Keep
+from logctl.admin.records.number_headers import readable_header
 from logctl.admin.records.search import parse_search
 from logctl.admin.records.search_terms import FieldTerm, RegexTerm, Term, TextTerm, simple_terms
 from logctl.admin.records.text import DecodedJson, Undecodable
@@ -34,6 +35,7 @@ _BINARY_ADVICE: Final = {
     "key": "name the keys' format with --key-format, such as long, or decode keys that have a schema with --decode-key",
     "value": FORMAT_ADVICE,
 }
+_HEADER_ADVICE: Final = "a filter with only the header's name finds the records that have the header"
 _PROBED_BYTES: Final = 400
 _EXAMPLES: Final = 3
 _NO_FILTERS: Final = Filters()
@@ -44,7 +46,7 @@ class RecordSelection:
 
     `keep` tests a prepared record, and raises as `selected`; None without filters. `tree`: all filters and the search
     as one term. `description`: the same in words. `binary_finding`: a warning and its advice, once `keep` has looked
-    for a text in a binary key or value that no schema or format has decoded."""
+    for a text in a binary key, value or header that no schema or format has decoded."""
 
     def __init__(
         self,
@@ -64,7 +66,8 @@ class RecordSelection:
         self.tree = self.filters.tree()
         self.binary_finding: tuple[str, str] | None = None
         self._text_parts = sorted(set(_parts_read_as_text(self.tree)))
-        if self.keep is not None and self._text_parts:
+        self._text_headers = frozenset(_headers_read_as_text(self.tree))
+        if self.keep is not None and (self._text_parts or self._text_headers):
             self.keep = partial(self._keep_noting_binary, self.keep)
         self.description = self.filters.description()
         is_masked = reading.masked is not None
@@ -80,6 +83,10 @@ class RecordSelection:
         return keep(record)
 
     def _note_binary(self, record: Record) -> None:
+        for name, value in record.headers if self._text_headers and not self.binary_finding else ():
+            if name in self._text_headers and value and not is_text(readable_header(name, value), _PROBED_BYTES):
+                message = f"some {name} headers are binary, and were searched only as stored bytes"
+                self.binary_finding = f"{message}, so matches may be missing", _HEADER_ADVICE
         for part, uses_schema in () if self.binary_finding else self._text_parts:
             data, decoder = getattr(record, part), self.reading.decoder
             if not data or isinstance(data, DecodedJson | Undecodable) or is_text(data, _PROBED_BYTES):
@@ -107,13 +114,17 @@ class RecordSelection:
     @cached_property
     def _prefilter(self) -> Prefilter | None:
         flagged = prefilter(self.tree, self.reading.decoder)
-        if flagged is None or not self._text_parts:
+        if flagged is None or not (self._text_parts or self._text_headers):
             return flagged
 
         def noting_binary(rows: RecordRows) -> Flags:
             flags = flagged(rows)
-            for dropped in rows.records((~flags).nonzero()[0][:1]):  # a sample, since `keep` sees no dropped row
-                self._note_binary(dropped)
+            from logctl.admin.records.row_literals import RequiredTexts
+
+            with_headers = (RequiredTexts([name]).rows(rows) & ~flags for name in self._text_headers)
+            for dropped in () if self.binary_finding else (~flags, *with_headers):
+                for record in rows.records(dropped.nonzero()[0][:1]):  # a sample, since `keep` sees no dropped row
+                    self._note_binary(record)
             return flags
 
         return noting_binary
@@ -131,6 +142,13 @@ def _parts_read_as_text(tree: Term | None) -> Iterator[tuple[str, bool]]:
             yield "value", True
         elif isinstance(term, FieldTerm) and term.field.part != "header" and term.field.path is None and term.operand:
             yield term.field.part, term.field.part == "value" or term.sign == "~"
+
+
+def _headers_read_as_text(tree: Term | None) -> Iterator[str]:
+    """Yield the name of each header whose value a term compares with a text."""
+    for term in simple_terms(tree):
+        if isinstance(term, FieldTerm) and term.field.part == "header" and term.operand:
+            yield term.field.header
 
 
 def _decoded_parts(tree: Term | None, is_masked: bool) -> Iterator[str]:

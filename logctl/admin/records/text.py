@@ -28,6 +28,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import iso_time
 from logctl.admin.records import foreign_dumps
+from logctl.admin.records.number_headers import readable_headers
 from logctl.admin.records.numbers import NUMBER_FORMATS, number_bytes
 from logctl.common.errors import UsageError
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record, RecordRun
@@ -484,18 +485,23 @@ def one_by_one(write: Writer) -> BatchWriter:
     return lambda topic, partition, records: b"".join([write(topic, partition, record) for record in records])
 
 
-def template(text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE, *, is_shared: bool = False) -> BatchWriter:
+def template(
+    text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE, *, is_shared: bool = False, is_terminal: bool = False
+) -> BatchWriter:
     r"""A writer made of a template as kcat's -f: literal text with fields and the escapes \n \t \r \0 \xNN.
 
     %t topic, %p partition, %o offset, %T timestamp (ms), %D date and time (UTC), %k key, %K its length, %s value,
     %S its length (-1: null), %h headers as name=value joined by commas, %% a percent sign. With `is_shared` the
-    records are CountedRecords, and %d is the delivery count. Raises UsageError.
+    records are CountedRecords, and %d is the delivery count. With `is_terminal`, %h has digits in place of binary
+    numbers. Raises UsageError.
     """
     pieces: list[bytes | _Column] = []
     for found in _TEMPLATE.finditer(text):
         field, hexadecimal, escape, literal, lone = found.groups()
         if field == "d" and is_shared:
             pieces.append(_delivery_counts)
+        elif field == "h" and is_terminal:
+            pieces.append(lambda _, __, records: [_joined(readable_headers(one.headers), null) for one in records])
         elif field is not None:
             pieces.append(_field(field, text, null, forms))
         elif hexadecimal is not None:

@@ -328,7 +328,8 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
         decoding = ReportedSelection(selection, given.group, given.skips_unreadable)
         printed = printed._replace(decoding=decoding, span=_span_text(given, options))
     options = options._replace(wants_topic=matches)
-    printed = printed._replace(is_newest=given.newest is not None)
+    is_export = form in (RecordForm.JSON, RecordForm.CSV) and given.shape is None and not given.formatter
+    printed = printed._replace(is_newest=given.newest is not None, is_export=is_export)
     warn_of_consume_options(given, typed, _shape(given))
     if not is_shared:
         return read_records(session, given.group, chosen, options, printed, given.count)
@@ -480,7 +481,7 @@ def _options(
     idle: str | None,
 ) -> ConsumeOptions:
     from logctl.client.consuming.consumer import ConsumeOptions
-    from logctl.client.positions import END, PositionKind, parse_position
+    from logctl.client.positions import END, PositionKind, empty_range_warning, parse_position
 
     if at_most is not None and at_most < 0:
         raise UsageError(f"-n {at_most}: the number of records must be 0 or more")
@@ -492,6 +493,8 @@ def _options(
     for option, position in (("--from", first), ("--to", last)):
         if position.kind is PositionKind.TIME and sys.stderr.isatty():
             session.front_end.note(f"{option}: {time_reading(position.value)}")
+    if warning := empty_range_warning(first, last):
+        session.front_end.warn(warning)
     return ConsumeOptions(
         first,
         None if follow else last,
@@ -548,7 +551,7 @@ def _printed(
 
         return Printed(text.one_by_one(console_writer(formatter)))
     if shape is not None:
-        return Printed(text.template(shape, null, chosen, is_shared=is_shared))
+        return Printed(text.template(shape, null, chosen, is_shared=is_shared, is_terminal=sys.stdout.isatty()))
     if form is RecordForm.CSV:
         from logctl.admin.records.csv_export import as_csv, title_line
 

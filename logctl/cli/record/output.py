@@ -14,7 +14,7 @@ from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.text import BatchWriter, Forms
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
-from logctl.client.consuming.aborted import AbortWatch
+from logctl.client.consuming.abort_watch import AbortWatch
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.consuming.newest import NewestConsumer
 from logctl.client.consuming.span_reader import Notice
@@ -28,7 +28,8 @@ if TYPE_CHECKING:
 class Printed(NamedTuple):
     """How records are written: `head` goes before the first one. `counted_as_json`: a count is a JSON object.
     `decoding` reports the records that it could not decode. `span`: the range that is read, in words.
-    `is_newest`: the limit on the number of records selects the newest records."""
+    `is_newest`: the limit on the number of records selects the newest records. `is_export`: `record produce` can load
+    the output."""
 
     write: BatchWriter
     head: bytes = b""
@@ -36,6 +37,7 @@ class Printed(NamedTuple):
     decoding: ReportedSelection | None = None
     span: str = ""
     is_newest: bool = False
+    is_export: bool = False
 
 
 def _has_properties(session: Session) -> bool:
@@ -74,6 +76,10 @@ def topic_forms(session: Session) -> Callable[[str], Forms]:
     return lambda topic: formats_of(topic, rules)
 
 
+def _no_record(record: object) -> bool:
+    return False
+
+
 class Search:
     """How many were read and kept so far; shown at a terminal while most records are filtered out."""
 
@@ -87,6 +93,29 @@ class Search:
         self._shown = is_count or options.keep is not None
         self._progress = output.Progress()
         self.matched = 0
+        self._counts_all = is_count and options.keep is _no_record
+        self._is_export = printed.is_export and not is_count
+        self._has_warned_of_aborted = False
+        self._aborts = None
+        if not options.committed:
+            self._aborts = AbortWatch(self.warn_of_aborted) if options.stop is None else AbortWatch()
+            consumer.on_walked = self._aborts.walked
+
+    def settle_transactions(self) -> None:
+        """Find the outcome of the transactions whose markers lie behind the end of the read."""
+        if self._aborts:
+            self._aborts.settle(self._consumer.cluster)
+
+    def warn_of_aborted(self) -> None:
+        """Warn once if a record that was printed or counted is aborted, or may be."""
+        aborts = self._aborts
+        if self._has_warned_of_aborted or not (aborts and (aborts.has_aborted or aborts.has_undecided)):
+            return
+        self._has_warned_of_aborted = True
+        self.clear()
+        which = "aborted transactions" if aborts.has_aborted else "transactions that are not known to be committed"
+        load = ", and a load of this export would write them as committed records" * self._is_export
+        output.warn(f"records of {which} were read too{load}; --isolation read_committed leaves them out")
 
     def printable(self, event: Delivered) -> Delivered:
         """Return the event without the records behind one at which a group stops."""
@@ -95,6 +124,8 @@ class Search:
 
     def saw(self, event: Delivered) -> None:
         self.matched += len(event.records)
+        if self._aborts and (event.records or self._counts_all):
+            self._aborts.shown((event.topic, event.partition), self._consumer.batch)
         for warning in self._decoding.warnings(event) if self._decoding else ():
             self.clear()
             output.warn(warning)
@@ -198,7 +229,7 @@ def consume(
     if counts_all:
         from logctl.admin.records.fast_search import no_records
 
-        options = options._replace(keep=lambda record: False, prefilter_in=lambda topic: no_records())
+        options = options._replace(keep=_no_record, prefilter_in=lambda topic: no_records())
     consumer = (NewestConsumer if printed.is_newest else Consumer)(session.cluster, topics, options)
     consumer.open(session.deadline)
     search = Search(consumer, options, printed, only_count)
@@ -215,6 +246,7 @@ def consume(
     try:
         for event in consumer.read():
             _note(event, search) if isinstance(event, Notice) else search.saw(search.printable(event))
+        search.settle_transactions()
     except KeyboardInterrupt:
         code = Exit.INTERRUPTED
     search.clear()
@@ -224,6 +256,7 @@ def consume(
         output.write(output.as_json({"count": search.matched, "scanned": consumer.scanned}))
     else:
         output.write(f"{search.matched}\n")
+    search.warn_of_aborted()
     search.note_result(code == Exit.INTERRUPTED)
     return code
 
@@ -231,8 +264,6 @@ def consume(
 def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_once: bool) -> None:
     """Write records as they come: exact bytes to a file or pipe, control characters spelt out at a terminal."""
     terminal = sys.stdout.isatty()
-    aborts = AbortWatch()
-    consumer.on_walked = aborts.add
     _write(printed.head, terminal, at_once)
     try:
         for event in consumer.read():
@@ -245,13 +276,13 @@ def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_on
                 search.clear()
                 _write(data, terminal, at_once)
             search.saw(printable)
+        search.settle_transactions()
     except KeyboardInterrupt:
         search.note_result(is_interrupted=True)
         raise
     finally:
         search.clear()
-    if aborts.has_read_aborted and search.matched:
-        output.warn("records of aborted transactions were read too; --isolation read_committed leaves them out")
+        search.warn_of_aborted()
     search.note_result()
 
 

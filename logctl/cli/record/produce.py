@@ -320,7 +320,7 @@ def _with_encoders(session: Session, topic: str, source: Source, encoding: _Enco
 
 
 def _with_id_check(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
-    """Return the source with a check of the schema ids that JSON or CSV records bring with them."""
+    """Return the source with a check of the schema ids and the topics that JSON or CSV records bring with them."""
     if not encoding.is_json or (encode := source.encode) is None:
         return source
     from logctl.admin.records.loaded_ids import LoadedIds
@@ -328,12 +328,28 @@ def _with_id_check(session: Session, topic: str, source: Source, encoding: _Enco
 
     ids = LoadedIds(session, topic, [flags.part for flags in encoding.schemas if not flags.is_given], note)
 
+    topics: list[str] = []
+
     def checked(parsed: Parsed, line: int) -> Parsed:
-        encoded = encode(parsed, line)
-        ids.check(encoded.record, getattr(parsed, "source_topic", ""))
+        encoded, named = encode(parsed, line), getattr(parsed, "source_topic", "")
+        ids.check(encoded.record, named)
+        if named and len(topics) < 2 and named not in topics:
+            topics.append(named)
+            if len(topics) == 2:
+                session.front_end.warn(_merged_topics_warning(topic, *topics))
         return encoded
 
     return source._replace(encode=checked)
+
+
+def _merged_topics_warning(target: str, first: str, second: str) -> str:
+    import shlex
+
+    pattern = shlex.quote('^[{]"topic": ?"' + first.replace(".", "[.]") + '"')
+    return (
+        f"the input has records of several topics, such as {first} and {second}, and all go to topic {target}; to keep "
+        f"the topics apart, export each by itself, or select a topic's JSON lines with `grep -E {pattern} FILE`"
+    )
 
 
 def _with_formats(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:

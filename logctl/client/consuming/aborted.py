@@ -7,7 +7,7 @@ transactional batches are dropped, until the mark of the abort; a later transact
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 from logctl.client.consuming.message_sets import iter_converted
@@ -34,22 +34,3 @@ def batches_read(
             in_abort.discard(header.producer_id)
         dropped = header.is_control or (header.is_transactional and header.producer_id in in_abort)
         yield batch, header, not dropped
-
-
-class AbortWatch:
-    """Notices that a reader with read_uncommitted has passed records of a transaction and then its abort marker."""
-
-    def __init__(self) -> None:
-        self.has_read_aborted = False
-        self._open: set[tuple[tuple[str, int], int]] = set()
-
-    def add(self, partition: tuple[str, int], walked: Iterable[tuple[memoryview, BatchHeader, bool]]) -> None:
-        for batch, header, is_read in walked:
-            if not header.is_transactional:
-                continue
-            transaction = partition, header.producer_id
-            if is_read:
-                self._open.add(transaction)
-            elif header.is_control and transaction in self._open:
-                self._open.remove(transaction)
-                self.has_read_aborted |= control_type(batch)[0] == CONTROL_ABORT

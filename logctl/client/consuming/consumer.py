@@ -33,7 +33,7 @@ from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.common.times import seconds_hint
 from logctl.wire import errors
-from logctl.wire.records import Record
+from logctl.wire.records import BatchHeader, Record
 
 _FAR_OFFSETS: Final = 100_000
 
@@ -86,6 +86,8 @@ class Consumer(SpanReader):
         """How many records were read, wanted or not."""
         self.done: dict[TopicPartition, int] = {}
         """Where to go on in each partition, behind everything that was delivered and that the caller came back from."""
+        self.batch: BatchHeader | None = None
+        """The header of the batch from which the last delivery came."""
         self.waits_for_partitions = False
         """Go on without a partition: some may come."""
         self._options = options
@@ -171,6 +173,10 @@ class Consumer(SpanReader):
             self.done.pop(partition, None)
 
     @property
+    def cluster(self) -> Cluster:
+        return self._cluster
+
+    @property
     def ahead(self) -> int:
         """How many offsets lie before the positions to stop at; what follows without end counts as none."""
         return sum(max(0, cursor.stop - cursor.offset) for cursor in self._cursors.values() if cursor.stop is not None)
@@ -253,6 +259,7 @@ class Consumer(SpanReader):
         prefilter = self._options.prefilter_in(portion.partition[0]) if self._options.prefilter_in else None
         for records, count, header in self.candidates(portion, prefilter):
             self.scanned += count
+            self.batch = header
             if prepare is not None:
                 records = list(map(prepare, records))
             if count:

@@ -19,7 +19,7 @@ from logctl.client.consuming.span_reader import Notice
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, list_offsets
 from logctl.client.routing import Cluster
-from logctl.wire.records import Record
+from logctl.wire.records import BatchHeader, Record
 
 _GROWTH: Final = 4
 _LARGEST_WINDOW: Final = 200_000
@@ -33,6 +33,7 @@ class _Kept(NamedTuple):
     place: TopicPartition
     offset: int
     record: Record
+    batch: BatchHeader | None
 
 
 class NewestConsumer(Consumer):
@@ -62,14 +63,15 @@ class NewestConsumer(Consumer):
             if len(kept) == self._count:
                 unread = self._after(kept[0].timestamp, unread)
             window = min(window * _GROWTH, _LARGEST_WINDOW)
-        for (topic, number), run in groupby(sorted(kept), lambda entry: entry.place):
+        for ((topic, number), batch), run in groupby(sorted(kept), lambda entry: (entry.place, entry.batch)):
+            self.batch = batch
             yield Delivered(topic, number, [entry.record for entry in run])
 
     def _keep_newest(self, kept: list[_Kept], event: Delivered) -> None:
         """Add the records to the heap, whose first entry is the oldest."""
         for record in event.records:
             add = heapq.heappush if len(kept) < self._count else heapq.heappushpop
-            add(kept, _Kept(record.timestamp, (event.topic, event.partition), record.offset, record))
+            add(kept, _Kept(record.timestamp, (event.topic, event.partition), record.offset, record, self.batch))
 
     def _after(self, timestamp_ms: int, unread: dict[TopicPartition, Range]) -> dict[TopicPartition, Range]:
         """Return the parts of the ranges that may hold a record after this time."""

@@ -13,6 +13,7 @@ from textual.widgets import Input, OptionList, Static
 
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.json_layout import OPENING, is_json, json_lines, paths_of
+from logctl.admin.records.number_headers import readable_headers
 from logctl.admin.records.record_fields import parse_field
 from logctl.common.errors import UsageError
 from logctl.tui.data.collect import Item
@@ -36,7 +37,7 @@ def suggested_fields(item: Item) -> dict[str, str]:
     decoded = item["value_start"] or ""  # by a schema, where there is one
     found = _scalars(value if value.lstrip().startswith(OPENING) else decoded)
     found |= {f"key:{path}": sample for path, sample in _scalars(key).items()} if is_json(key) else {}
-    headers = record.headers[:_LINES_READ]
+    headers = readable_headers(record.headers[:_LINES_READ])
     return found | {
         f"header:{name}": cell_text(data, _SAMPLE_LENGTH, PayloadDecoder()) for name, data in headers if name
     }

@@ -21,6 +21,7 @@ from logctl.admin.listings.units import UNKNOWN, iso_time, size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import AUTO, DecodedPayload, PayloadDecoder
 from logctl.admin.records.json_layout import CLOSING, OPENING, is_json, json_lines, paths_of
+from logctl.admin.records.number_headers import readable_headers
 from logctl.tui.records.json_colours import line_spans
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Span
@@ -128,7 +129,7 @@ def record_document(
     document, record = RecordDocument(check), decoder.described(record)
     document.add(_label("time"), (iso_time(record.timestamp) if record.timestamp >= 0 else UNKNOWN, ""))
     _add_payload(document, "key", record.key, decoder, forms["key"])
-    for name, data in record.headers:
+    for name, data in readable_headers(record.headers):
         first, *rest = ("null" if data is None else decoder.decode(data).text).split("\n")
         document.add(_label("header"), (neutral(f"{name} = {first}"), ""))
         if rest:

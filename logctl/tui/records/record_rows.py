@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import NOT_READ, UNKNOWN, count_text, iso_time, size_text
 from logctl.admin.records.browse import CUT_BYTES
+from logctl.admin.records.number_headers import readable_headers
 from logctl.admin.records.record_fields import HEADER, KEY, RecordField
 from logctl.tui.widgets.columns import MUTED, TableColumn
 
@@ -61,7 +62,8 @@ def _on_one_line(text: str, length: int) -> str:
 
 
 def headers_cell(record: Record, decoder: PayloadDecoder) -> str:
-    shown = [f"{name}={cell_text(value, _HEADER_LENGTH, decoder)}" for name, value in record.headers[:_HEADERS_SHOWN]]
+    headers = readable_headers(record.headers[:_HEADERS_SHOWN])
+    shown = [f"{name}={cell_text(value, _HEADER_LENGTH, decoder)}" for name, value in headers]
     more = len(record.headers) - len(shown)
     return neutral(", ".join(shown)) + (f" and {more:,} more" if more else "")
 
@@ -77,7 +79,7 @@ def _field_text(browsed: BrowsedRecord, field: RecordField, decoder: PayloadDeco
     """None if the record has no such field."""
     record = decoder.described(browsed.readable)
     if field.part == HEADER:
-        values = [value for name, value in record.headers if name == field.header]
+        values = [value for name, value in readable_headers(record.headers) if name == field.header]
         return cell_text(values[-1], _FIELD_LENGTH, decoder) if values else None
     data = record.key if field.part == KEY else record.value
     if data is None or field.path is None:
