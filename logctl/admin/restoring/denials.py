@@ -49,9 +49,15 @@ def other_writers(rules: Collection[Rule], topic: str, own_principal: str) -> li
     return sorted(name for name in allowed if name.startswith("User:") and _denial(topic, name) not in lasting)
 
 
+def temporary_rules_of(cluster: Cluster, topic: str, deadline: Deadline) -> list[Rule]:
+    """Return the temporary ACLs of a topic, as far as this user may see them."""
+    rules = temporary_rules(visible_rules(cluster, deadline, AclPermission.DENY))
+    return [rule for rule in rules if rule.resource_name == topic]
+
+
 def deny_only(cluster: Cluster, topic: str, principals: Collection[str], deadline: Deadline) -> None:
     """Leave the topic with temporary denials of exactly these principals. Raises LogctlError."""
-    present = [rule for rule in temporary_rules(visible_rules(cluster, deadline)) if rule.resource_name == topic]
+    present = temporary_rules_of(cluster, topic, deadline)
     wanted = [_denial(topic, prefix + name) for prefix in (_COMPANION, "") for name in principals]
     for change, verb, rules in (
         (delete_acls, "delete", [rule for rule in present if rule not in wanted]),
@@ -68,8 +74,7 @@ def check_may_lift(cluster: Cluster, topic: str, deadline: Deadline) -> None:
     if has_cluster_right(cluster, AclOperation.ALTER, deadline):
         return
     ask = "ask a user with `alter` on the cluster to run"
-    rules = temporary_rules(visible_rules(cluster, deadline, AclPermission.DENY))
-    if principals := [rule.principal for rule in rules if rule.resource_name == topic]:
+    if principals := [rule.principal for rule in temporary_rules_of(cluster, topic, deadline)]:
         from logctl.admin.changes.registry import find
 
         denials = {"topic": [topic], "deny_principal": principals, "deny_host": [ANYWHERE], "operation": ["write"]}

@@ -5,9 +5,9 @@
 3. Not every producer can be denied, so the restore also looks for producers first, and writes in transactions that
    commit only without a foreign record in between (`transaction.py`).
 
-A run calls `before_creation` if it creates the topic, `close`, `appender` for each partition in turn, and `open`. To
-save and trim the topic's records, it calls `seal` first and `close` afterwards. After an error it calls `stopped`,
-and after Ctrl-C `interrupted`. Every call can be repeated, from any machine.
+A run calls `resume` if it continues a stopped run, `before_creation` if it creates the topic, `close`, `appender` for
+each partition in turn, and `open`. To save and trim the topic's records, it calls `seal` first and `close` afterwards.
+After an error it calls `stopped`, and after Ctrl-C `interrupted`. Every call can be repeated, from any machine.
 """
 
 from __future__ import annotations
@@ -28,11 +28,23 @@ from logctl.admin.restoring.closing import (
     replace_settings,
     shut_out_producers,
 )
-from logctl.admin.restoring.denials import check_may_lift, deny_only, has_cluster_right, other_writers, visible_rules
+from logctl.admin.restoring.denials import (
+    check_may_lift,
+    deny_only,
+    has_cluster_right,
+    other_writers,
+    temporary_rules_of,
+    visible_rules,
+)
 from logctl.admin.restoring.interim import has_interim_settings
 from logctl.admin.restoring.other_producers import refuse_new_records
 from logctl.admin.restoring.target import awaited_topic
-from logctl.admin.restoring.transaction import RestoreTransaction, may_use_transactions
+from logctl.admin.restoring.transaction import (
+    RestoreTransaction,
+    blocked_partitions,
+    left_transaction_error,
+    may_use_transactions,
+)
 from logctl.admin.restoring.writer import PartitionAppender
 from logctl.admin.topics.seals import own_settings
 from logctl.client.admin.builds import honour_closed_topics
@@ -111,7 +123,12 @@ class RestoreGuard:
         self.protection = choose_protection(cluster, topic, deadline)
         self._cluster, self._name, self._deadline = cluster, topic, deadline
         self._transaction: RestoreTransaction | None = None
-        self._is_closed = False
+        self._is_closed = self._has_denials = False
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether a marker, a seal or temporary ACLs were seen to keep producers out."""
+        return self._is_closed or self._has_denials
 
     def before_creation(self, configs: Mapping[str, str]) -> dict[str, str]:
         """Deny the other writers, and return these settings with the marker, for the creation of the topic."""
@@ -120,10 +137,15 @@ class RestoreGuard:
 
     def resume(self) -> None:
         """End the transaction of a stopped run, for a caller that reads the topic before `close` or `seal`. Raises
-        AccessDenied if this user could not remove that run's temporary ACLs."""
-        self._note_marker()
-        check_may_lift(self._cluster, self._name, self._deadline)
-        self._take_over()
+        AccessDenied if this user may not end that transaction, or could not remove that run's temporary ACLs."""
+        self._adopt()
+        if self._transaction is None:
+            self._end_left_transaction()
+
+    def give_up(self) -> None:
+        """Open the topic of a stopped run. That run's transaction stays open if this user may not end it."""
+        self._adopt()
+        self.open()
 
     def close(self, changes: Mapping[str, str | None] | None = None) -> None:
         """Let only the restore write: lift a seal, and make these changes to the settings in the same request. Read
@@ -146,7 +168,7 @@ class RestoreGuard:
         """Keep every other producer out until `close` or `open`, and wait until the topic's records are final. Only
         warns if the cluster refuses or ignores the seal."""
         self._deny()
-        self.resume()
+        self._adopt()
         try:
             shut_out_producers(self._cluster, self._name, "restore", self._deadline)
         except Unsupported as error:
@@ -173,14 +195,14 @@ class RestoreGuard:
         topic = self._topic()
         deny_only(self._cluster, self._name, (), self._deadline)
         replace_settings(self._cluster, topic, _changed(self._cluster, topic, changes), self._deadline)
-        self._is_closed = False
+        self._is_closed = self._has_denials = False
 
     def stopped(self, error: LogctlError) -> LogctlError:
         """End the open transaction of a run that has failed, and return its error with the state of the topic."""
         self._abort_transaction()
         if self._is_closed:
             self._read_closing()
-        if self._is_closed:
+        if self.is_closed:
             state = (
                 f"topic {self._name} stays closed to producers until its restore is finished; "
                 "`logctl cluster health` shows how to give up and reopen the topic"
@@ -193,8 +215,8 @@ class RestoreGuard:
         again, because the interrupted request may have changed them."""
         self._abort_transaction()
         is_unfinished |= has_interim_settings(self._read_closing())
-        if is_unfinished or self._is_closed:
-            producers = "stays closed to producers" if self._is_closed else "its producers must stay stopped"
+        if is_unfinished or self.is_closed:
+            producers = "stays closed to producers" if self.is_closed else "its producers must stay stopped"
             self._cluster.warn_operator(
                 f"topic {self._name} is an unfinished restore, and {producers}; records may be missing until you "
                 "resume or repeat the command"
@@ -206,8 +228,7 @@ class RestoreGuard:
             wants = SnapshotRequest((self._name,), configs=True)
             topic = observe_topics(self._cluster, wants, Deadline(_CLEAN_UP_S)).topics.get(self._name)
             if topic and topic.configs is not None:
-                is_denied = self._is_closed and bool(self.protection.denied)
-                self._is_closed = is_denied or marker_of(topic.configs) is not None
+                self._is_closed = marker_of(topic.configs) is not None
                 return topic.configs
         return {}
 
@@ -237,7 +258,30 @@ class RestoreGuard:
         except (AccessDenied, NotOffered, OperationFailed) as error:
             self._cluster.warn_operator(f"{error.message}; a write of another producer stops the restore")
             self.protection = self.protection._replace(denied=())
-        self._is_closed |= bool(self.protection.denied)
+        else:
+            self._has_denials = bool(self.protection.denied)
+
+    def _adopt(self) -> None:
+        """Note how a stopped run has closed the topic, and end that run's transaction if this run uses transactions."""
+        self._note_marker()
+        self._has_denials = bool(temporary_rules_of(self._cluster, self._name, self._deadline))
+        check_may_lift(self._cluster, self._name, self._deadline)
+        self._take_over()
+
+    def _end_left_transaction(self) -> None:
+        """End a stopped run's transaction although this run writes without transactions. The records of that
+        transaction would otherwise count as those of another producer."""
+        cluster, deadline = self._cluster, self._deadline
+        latest = dict.fromkeys(places_of(self._topic()), LATEST)
+        stable, ends = list_offsets(cluster, latest, True, deadline), list_offsets(cluster, latest, False, deadline)
+        if stable == ends:
+            return
+        deadline.pause(_WATCH_S)
+        if blocked := blocked_partitions(stable, ends, list_offsets(cluster, latest, True, deadline)):
+            try:
+                RestoreTransaction(cluster, self._name).take_over(deadline)
+            except AccessDenied as error:
+                raise left_transaction_error(blocked[0], cluster.client.principal) from error
 
     def _take_over(self) -> None:
         if self._transaction or not self.protection.by_transactions:

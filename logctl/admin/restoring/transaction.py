@@ -6,6 +6,7 @@ transactional id is derived from the topic, so a new run fences an earlier run o
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final
 
 from logctl.admin.restoring.other_producers import producers_between
@@ -14,7 +15,8 @@ from logctl.client.deadline import Deadline, wait_for
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.producing.transaction_requests import NO_IDENTITY, VERSION_1, TransactionRequests, protocol_of
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.system import shell_words
 from logctl.wire.special_timestamps import LATEST
 
 _PREFIX: Final = "logctl-restore-"
@@ -28,6 +30,29 @@ def may_use_transactions(cluster: Cluster, topic: str, deadline: Deadline) -> bo
     if not cluster.offers("DescribeTransactions"):
         return cluster.offers("EndTxn")
     return not is_id_hidden(cluster, _PREFIX + topic, deadline)
+
+
+def blocked_partitions(
+    stable: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int], stable_later: Mapping[TopicPartition, int]
+) -> list[TopicPartition]:
+    """Return the partitions whose open transaction has stayed open between two readings of the last stable offsets.
+    `ends` are read between those readings. A running producer commits, and a killed restore does not."""
+    return sorted(place for place, offset in stable.items() if stable_later[place] == offset < ends[place])
+
+
+def left_transaction_error(place: TopicPartition, principal: str | None) -> AccessDenied:
+    """Return the error for a user who may not end the open transaction of a stopped restore. Such a user may not see
+    the transaction's id either, so the error cannot be sure whose transaction is open."""
+    topic, number = place
+    name = _PREFIX + topic
+    grant = ["logctl", "acl", "grant", "--principal", principal or "User:NAME", "--transactional-id", name]
+    return AccessDenied(
+        f"partition {number} of topic {topic} has an open transaction, probably of the stopped restore, and you need "
+        f"write on the transactional id {name} to end that transaction",
+        f"ask an administrator to run `{shell_words.join([*grant, '--operation', 'write'])}` or "
+        f"`logctl txn terminate {name}`, or wait up to {_LONG_TIMEOUT_MS // 60_000} minutes until the brokers abort "
+        "the transaction; then repeat your command",
+    )
 
 
 class RestoreTransaction:

@@ -78,8 +78,6 @@ def give_up(session: Session, arguments: GiveUpArguments, dry: bool) -> Outcomes
         return {}
     name = arguments["name"]
     if topic := existing_topic(session, name):
-        guard = RestoreGuard(session.cluster, name, session.deadline)
-        guard.resume()
-        guard.open()
+        RestoreGuard(session.cluster, name, session.deadline).give_up()
         RestoreLedger(session.cluster, open_backups(arguments["store"], session).objects).end(topic)
     return explained(restored_resource(name), f"gave up the restore of topic {name}", {BY_STEP: True})

@@ -137,6 +137,7 @@ class _TopicRestore:
             return f"topic {self._name} was already restored"
         if self._is_unfinished:
             self._guard.resume()
+            self._was_closed |= self._guard.is_closed
         self._consumers.refuse_readers(existing)
         if existing is None:
             self._create()

@@ -15,6 +15,7 @@ from logctl.admin.restoring.denials import other_writers, temporary_rules
 from logctl.admin.restoring.interim import INTERIM_TIMESTAMP_LIMIT, KEPT_SETTINGS
 from logctl.admin.restoring.left_closed import ClosedTopic, with_stopped_plan
 from logctl.admin.restoring.other_producers import OtherProducer
+from logctl.admin.restoring.transaction import blocked_partitions
 from logctl.common.errors import Unsupported
 from logctl.wire.closed_topics import SEAL_SETTINGS
 
@@ -117,3 +118,11 @@ def test_the_command_in_the_hint_names_the_cluster():
     topic = orders({**KEPT_SETTINGS, "message.timestamp.before.max.ms": INTERIM_TIMESTAMP_LIMIT})
     [cause] = with_target_flags([cause_of(topic, [])], ClusterTarget(context="prod"))
     assert "`logctl backup restore --topic orders --replace -C prod`" in cause["hint"]
+
+
+@pytest.mark.parametrize(
+    ("stable", "end", "stable_later", "is_blocked"), [(0, 5, 0, True), (0, 5, 6, False), (5, 5, 5, False)]
+)
+def test_only_a_transaction_that_stays_open_counts_as_left_by_a_restore(stable, end, stable_later, is_blocked):
+    place = "orders", 0
+    assert blocked_partitions({place: stable}, {place: end}, {place: stable_later}) == [place] * is_blocked
