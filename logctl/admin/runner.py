@@ -264,9 +264,8 @@ def _planned(operation: Operation, snapshot: Snapshot, session: Session) -> Plan
 
 
 def with_saved_deletions(plan: Plan, session: Session) -> Plan:
-    """Return the plan in which records are saved before their deletion, if the context names a backup store."""
-    context = session.connection_settings.context
-    if context is not None and context.backup_store:
+    """Return the plan in which records are saved before their deletion, if a backup store is configured."""
+    if session.connection_settings.backup_store is not None:
         for backup in hooks(lambda plugin: plugin.deletion_backup, DeletionBackup):
             plan = backup.amend_plan(plan, session)
     return plan
@@ -305,7 +304,9 @@ def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED
     record.refuse_unsettled("undone")
     refuse_left_settings(record, session)
     stopped = stopped_cordons(record.plan(), session) if record.moves_replicas else ()
-    undo: Operation = UndoPlan(record.without_cordons(stopped), session.target)
+    undo: Operation = UndoPlan(
+        record.without_cordons(stopped), session.target, session.connection_settings.backup_store
+    )
     return plan_change(session, with_kept_cordons(undo, stopped), origin._replace(undoes=record.plan_id))
 
 

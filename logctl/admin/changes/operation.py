@@ -215,14 +215,14 @@ class Plan(NamedTuple):
 
 
 class DeletionBackup(NamedTuple):
-    """How a service saves records before their deletion, in a context with a backup store."""
+    """How a service saves records before their deletion, if a backup store is configured."""
 
     amend_plan: Callable[[Plan, Session], Plan]
     """Adds SAVE_FIRST to the steps that delete records."""
     save: Callable[[Session, Any, RunningAction], RunningAction]
     """Saves with the value of SAVE_FIRST, and then runs the given step, unless the saving fails."""
-    restore_hint: Callable[[Sequence[Step], ClusterTarget], str]
-    """Says for a refused undo how to get back the records that these steps have saved, here or on another machine."""
+    restore_hint: Callable[[Sequence[Step], ClusterTarget, str | None], str]
+    """Says how to get back the records that these steps have deleted. Takes the operator's own backup store too."""
 
 
 PLAN_VERSION: Final = 1

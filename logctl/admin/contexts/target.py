@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
 BOOTSTRAP_VARIABLE: Final = "LOGCTL_BOOTSTRAP_SERVER"
 CONTEXT_VARIABLE: Final = "LOGCTL_CONTEXT"
+BACKUP_STORE_VARIABLE: Final = "LOGCTL_BACKUP_STORE"
 _CONFIRM_S: Final = 3.0
 
 
@@ -121,7 +122,8 @@ class ConnectionSettings(NamedTuple):
     """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it.
     `is_default`: nothing named a cluster, so this is the current context or the local node. `uses_inventory`: the
     brokers of the context's inventory are tried too. `is_inventory_only`: `addresses` come from the inventory.
-    `expected_cluster` keeps all clients of these settings to the cluster that answers first."""
+    `expected_cluster` keeps all clients of these settings to the cluster that answers first. `named_store`: the value
+    of LOGCTL_BACKUP_STORE, if that variable is set and applies to this cluster."""
 
     addresses: Sequence[Address]
     client_id: str = "logctl"
@@ -133,6 +135,14 @@ class ConnectionSettings(NamedTuple):
     uses_inventory: bool = False
     is_inventory_only: bool = False
     expected_cluster: ExpectedCluster | None = None
+    named_store: str | None = None
+
+    @property
+    def backup_store(self) -> str | None:
+        """Return the backup store of the variable, or else of the context. An empty variable gives ''."""
+        if self.named_store is not None:
+            return self.named_store
+        return (self.context and self.context.backup_store) or None
 
     @property
     def route_options(self) -> str:
@@ -200,6 +210,8 @@ def resolve_connection(
     """Resolve the target to addresses and client settings, and open the context's SSH tunnel. Nothing is sent to a
     broker; `ask` is called for a password that must be typed. Raises UsageError, and the errors of an SSH login."""
     settings = _resolve(target, ask)._replace(expected_cluster=ExpectedCluster())
+    if not (target.is_temporary or target.is_mirror_side):
+        settings = settings._replace(named_store=os.environ.get(BACKUP_STORE_VARIABLE))
     if settings.context is not None and settings.context.route_options:
         from logctl.admin.contexts.routes import open_route
 

@@ -54,6 +54,8 @@ class UndoPlan(NamedTuple):
     record: JournalledPlan
     target: ClusterTarget = ClusterTarget()
     """The flags for the commands that a refusal suggests."""
+    backup_store: str | None = None
+    """The operator's own store, in which those commands find deleted topics."""
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -102,9 +104,15 @@ class UndoPlan(NamedTuple):
                 yield
             except OnlyListed as error:
                 steps = (step for number, step in enumerate(self.record.plan().steps) if number in self.record.done)
-                if saved_hint := _saved_hint(steps, self.target):
+                if saved_hint := self._saved_hint(steps):
                     error.hint = f"{saved_hint}; or {error.hint}"
                 raise
+
+    def _saved_hint(self, steps: Iterable[Step]) -> str:
+        """Return how a backup brings back the records that the steps deleted, or '' if no backup can."""
+        deleting = [step for step in steps if _saves(step) or step.action == "topic.delete"]
+        backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if deleting else []
+        return "; ".join(backup.restore_hint(deleting, self.target, self.backup_store) for backup in backups)
 
     def _reversed(self, plan: Plan, snapshot: Snapshot) -> Plan:
         plan = plan._replace(changes=tuple(_restorable(self._as_created(change)) for change in plan.changes))
@@ -121,14 +129,17 @@ class UndoPlan(NamedTuple):
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
             raise OperationFailed(
-                f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps, self.target)
+                f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", self._saved_hint(steps)
             )
         unrecorded = tuple(unrecorded_settings(plan, self.record.verified, snapshot, if_unread=not steps))
         if unrecorded and not steps:
             hint = "set the earlier value with `logctl config set`"
             raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(unrecorded)}", hint)
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
-        left_out = (f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)
+        left_out = (
+            "; ".join(filter(None, (f'cannot undo "{step.sentence}": {reason}', self._saved_hint([step]))))
+            for step, reason in hopeless
+        )
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
             changes=tuple(
@@ -177,7 +188,7 @@ class UndoPlan(NamedTuple):
             states = standings(there, snapshot, applied=touched - due)
         except StalePlan as error:
             hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
-            saved_hint = _saved_hint((plan.steps[number] for number in sent), self.target)
+            saved_hint = self._saved_hint(plan.steps[number] for number in sent if _saves(plan.steps[number]))
             raise StalePlan(error.message, saved_hint or hint) from error
         self._refuse_made_again(there, snapshot)
         begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
@@ -196,11 +207,9 @@ class UndoPlan(NamedTuple):
             raise stale(moved)
 
 
-def _saved_hint(steps: Iterable[Step], target: ClusterTarget) -> str:
-    """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
-    saved = [step for step in steps if SAVE_FIRST in step.arguments or step.arguments.get(AUTHOR_SAVES)]
-    backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if saved else []
-    return "; ".join(backup.restore_hint(saved, target) for backup in backups)
+def _saves(step: Step) -> bool:
+    """Return whether the step saves records before it deletes them, here or on another machine."""
+    return SAVE_FIRST in step.arguments or bool(step.arguments.get(AUTHOR_SAVES))
 
 
 def _restorable(change: Change) -> Change:

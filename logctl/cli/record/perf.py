@@ -216,9 +216,10 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
     flags = ChangeFlags(yes=True, confirmed=name)
     if not keep and (has_rules_topic(session) or ruling_contexts(session, session.cluster.cluster_id)):
         session = session.overriding("the temporary topic of `logctl record perf`")
-    if (context := session.connection_settings.context) is not None:  # generated records need no backup
-        settings = session.connection_settings._replace(context=context._replace(backup_store=None))
-        session = session._replace(connection_settings=settings)
+    settings = session.connection_settings._replace(named_store=None)  # generated records need no backup
+    if settings.context is not None:
+        settings = settings._replace(context=settings.context._replace(backup_store=None))
+    session = session._replace(connection_settings=settings)
     change(session, CreateTopic(name, partitions, replication_factor), flags)
     try:
         yield name

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 _Store = Annotated[
     str | None,
-    Argument("An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.", "URL"),
+    Argument(
+        "An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: LOGCTL_BACKUP_STORE, or the context's.",
+        "URL",
+    ),
 ]
 _StoreSettings = Annotated[
     Mapping[str, str] | None,

@@ -1,4 +1,4 @@
-"""Saves a topic in the context's store before its records are deleted, and plans the undo of such a deletion.
+"""Saves a topic in the configured store before its records are deleted, and plans the undo of such a deletion.
 
 The point does not exist when the deletion is planned. The step and its undo therefore share a label, which the point
 gets. When the undo is planned, its step is replaced with an ordinary restore of that point.
@@ -16,8 +16,9 @@ from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import join_names
 from logctl.admin.restoring.closing import (
@@ -46,7 +47,9 @@ from logctl.common.errors import (
     OperationFailed,
     Unsupported,
 )
+from logctl.common.system import shell_words
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.tier.location import url_of
 from logctl.wire.closed_topics import SEAL_SETTINGS, is_restoring
 
 _UNDELETE: Final = "backup-topic.restore"
@@ -232,14 +235,14 @@ def _not_saved(error: LogctlError) -> OperationFailed:
     return OperationFailed(f"the records cannot be saved, and are not deleted: {error.message}", hint)
 
 
-def saved_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
+def saved_hint(steps: Sequence[Step], target: ClusterTarget, own_store: str | None) -> str:
     """Return the commands that restore what the steps have saved: deleted topics in place, trimmed topics as copies."""
     from logctl.services.backup.admin.successors import undo_source
 
-    if SAVE_FIRST not in steps[0].arguments:
-        return _colleagues_hint(steps, target)
-    deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps]
-    found = {}
+    if not any(SAVE_FIRST in step.arguments for step in steps):
+        return _hint_without_labels(steps, target, own_store)
+    deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps if SAVE_FIRST in step.arguments]
+    found, restore = {}, _restore_from(deletions[0]["store"])
     with suppress(LogctlError):
         store = open_backups(deletions[0]["store"], None)
         points = store.points().points
@@ -251,22 +254,54 @@ def saved_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
         from logctl.services.backup.admin.restore_advice import replace_hint
 
         topics = " ".join(f"--topic {name}" for name in found)
-        return replace_hint(target, f"logctl backup restore {topics} --point {max(found.values())} --replace")
-    copies = (f"logctl backup restore --topic {name} --point {point} --as NAME" for name, point in found.items())
+        return replace_hint(target, f"{restore} {topics} --point {max(found.values())} --replace")
+    copies = (f"{restore} --topic {name} --point {point} --as NAME" for name, point in found.items())
     commands = [f"`{command_for(target, command)}`" for command in copies]
     if not commands:
         return _ANY_POINT
     return f"restore the saved records into a new topic with {join_names(commands)}"
 
 
-def _colleagues_hint(steps: Sequence[Step], target: ClusterTarget) -> str:
-    """Return the commands for the steps of another machine, whose stores and labels the shared journal lacks."""
-    hints = ["the plan's author has saved the records in the backup store that `logctl audit show` names"]
-    if deleted := [f"--topic {_deleted_topic(step)}" for step in steps if not step.trimmed_topics]:
-        hints.append(f"with that store, run `{command_for(target, ' '.join(['logctl backup restore', *deleted]))}`")
+def _hint_without_labels(steps: Sequence[Step], target: ClusterTarget, own_store: str | None) -> str:
+    """Return the commands for steps that name no point: those of another machine, and deletions that saved nothing.
+    Only the operator's own store is searched, because another machine's plan may be forged."""
+    is_saved = any(step.arguments.get(AUTHOR_SAVES) for step in steps)
+    deleted = {_deleted_topic(step): step.arguments.get("id") for step in steps if not step.trimmed_topics}
+    commands = _last_point_commands(deleted, own_store) if own_store else {}
+    hints = []
+    if commands:
+        records = "the saved records" if is_saved else "the records of the last backup"
+        typed = " and ".join(f"`{command_for(target, command)}`" for command in commands.values())
+        hints.append(f"to bring back {records}, run {typed}")
+    if missing := [f"--topic {name}" for name in deleted if name not in commands]:
+        store = "a backup store that has the topic, if there is such a store"
+        if is_saved:
+            store = "the store in which the plan's author has saved the records (`logctl audit show` names that store)"
+        command = command_for(target, " ".join(["logctl backup restore", *missing]))
+        hints.append(f"set {BACKUP_STORE_VARIABLE} to {store}, and run `{command}`")
     if any(step.trimmed_topics for step in steps):
-        hints.append(f"for trimmed records, {_ANY_POINT}")
+        hints.append(f"for trimmed records, in the store that `logctl audit show` names, {_ANY_POINT}")
     return "; ".join(hints)
+
+
+def _last_point_commands(topic_ids: Mapping[str, str | None], url: str) -> dict[str, str]:
+    """Return, by name, the command that restores the last point of each topic that the store has with this id."""
+    from logctl.services.backup.admin.successors import undo_source
+
+    commands = {}
+    with suppress(LogctlError):
+        location = StoreLocation(url=url_of(url), settings={})
+        store = open_backups(location, None)
+        points = store.points().points
+        for name, topic_id in topic_ids.items():
+            if own := [point for point in points if topic_id and point["topics"].get(name) == topic_id]:
+                point_id = undo_source(store, points, own[-1], name)["base"]
+                commands[name] = f"{_restore_from(location)} --topic {name} --point {point_id}"
+    return commands
+
+
+def _restore_from(store: StoreLocation) -> str:
+    return shell_words.join(["logctl", "backup", "restore", "--store", store["url"]])
 
 
 def with_restores(plan: Plan, session: Session) -> Plan:

@@ -14,9 +14,9 @@ from logctl.services.backup.admin.location import StoreOptions, open_backups
 
 
 def backups_of_erased_key(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the points in the context's backup store that have the topic."""
-    topic, context = plan.steps[0].arguments["topic"], session.connection_settings.context
-    if context is None or not context.backup_store:
+    """Yield the points in the configured backup store that have the topic."""
+    topic = plan.steps[0].arguments["topic"]
+    if not session.connection_settings.backup_store:
         return
     store = open_backups(StoreOptions().locate(session), session)
     points, damaged = store.points()

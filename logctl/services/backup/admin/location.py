@@ -1,4 +1,4 @@
-"""Finds the store that a command or its context names."""
+"""Finds the store that a command, the environment or the context names."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, TypedDict
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE
 from logctl.admin.tier.store_access import open_named_store
 from logctl.common.errors import UsageError
 from logctl.services.backup.admin.retries import RetryingStore, parallel_requests
@@ -25,12 +26,13 @@ class StoreOptions(NamedTuple):
     settings: Mapping[str, str] | None = None
 
     def locate(self, session: Session) -> StoreLocation:
-        """Return the given store, or else the context's. Raises UsageError."""
-        url, context = self.url, session.connection_settings.context
+        """Return the given store, or else that of LOGCTL_BACKUP_STORE or of the context. Raises UsageError."""
+        url = session.connection_settings.backup_store if self.url is None else self.url
         if url is None:
-            if context is None or not context.backup_store:
-                raise UsageError("no backup store was named", "add --store with a folder or s3://BUCKET/PREFIX")
-            url = context.backup_store
+            raise UsageError("no backup store was named", "add --store with a folder or s3://BUCKET/PREFIX")
+        if self.url is None and not url.strip():
+            hint = f"set {BACKUP_STORE_VARIABLE} to a folder or s3://BUCKET/PREFIX, or unset the variable"
+            raise UsageError(f"{BACKUP_STORE_VARIABLE} is set but empty", hint)
         return StoreLocation(url=url_of(url), settings=dict(self.settings or {}))
 
 

@@ -25,8 +25,9 @@ def replace_command(session: Session, store: StoreLocation, source: TopicSource,
 
 def bare_replace_command(session: Session, store: StoreLocation, source: TopicSource, **options: object) -> str:
     """Return the command without the cluster's flags, as a plan stores it."""
-    context, until_ms = session.connection_settings.context, source["until_ms"]
-    is_default = context and context.backup_store and url_of(context.backup_store) == store["url"]
+    settings, until_ms = session.connection_settings, source["until_ms"]
+    of_context = settings.backup_store if settings.named_store is None else None  # another shell lacks the variable
+    is_default = of_context and url_of(of_context) == store["url"]
     arguments = {
         "store": None if is_default else store["url"],
         "store_config": store["settings"],

@@ -1,0 +1,81 @@
+"""A job without a context saves the topics that it deletes, and a colleague gets their records back."""
+
+import re
+import shlex
+
+import pytest
+from support.clusters.node import running_node
+from support.team import Operator
+
+VARIABLE = "LOGCTL_BACKUP_STORE"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with running_node(tmp_path_factory.mktemp("node"), {}) as running:
+        Operator(running.address, tmp_path_factory.mktemp("home"))("audit", "share", "-y")
+        yield running
+
+
+@pytest.fixture
+def store(tmp_path):
+    (tmp_path / "store").mkdir()
+    return str(tmp_path / "store")
+
+
+@pytest.fixture
+def job(node, tmp_path):
+    return Operator(node.address, tmp_path / "job")
+
+
+def apply(job, owner, *names, code=0):
+    path = job.home.parent / f"{owner}.yaml"
+    topics = ", ".join(f"{{name: {owner}.{name}, partitions: 1}}" for name in names)
+    path.write_text(f"owner: {owner}\nscope: {{topics: ['{owner}.*']}}\ntopics: [{topics}]\n")
+    return job("state", "apply", path, "--delete", "-y", code=code)
+
+
+def printed_restore(text):
+    return shlex.split(re.findall("`logctl (backup restore [^`]+)`", text)[0])
+
+
+def test_a_colleague_restores_the_deleted_topic_and_not_its_successor(node, job, store, tmp_path):
+    colleague = Operator(node.address, tmp_path / "colleague")
+    job.env[VARIABLE] = store
+    apply(job, "ship", "old")
+    job("record", "produce", "ship.old", stdin=b"a\n")
+    job("backup", "create", "--topic", "ship.old")
+    job("record", "produce", "ship.old", stdin=b"b\n")
+    apply(job, "ship", "new")
+    undo = "audit", "undo", job.json("audit", "list")["plans"][-1]["name"], "-y"
+    assert VARIABLE in colleague(*undo, code=1).err
+    apply(job, "ship", "new", "old")
+    job("backup", "create", "--topic", "ship.old")
+    command = printed_restore(job(*undo, code=9).err)
+    assert "--store" in command
+    job("topic", "delete", "ship.old", "-y")
+    colleague.env[VARIABLE] = store
+    command = printed_restore(colleague(*undo, code=1).err)
+    del colleague.env[VARIABLE]
+    colleague(*command, "-y")
+    assert colleague("record", "consume", "ship.old").out.split() == ["a", "b"]
+
+
+def test_the_undo_of_an_unsaved_deletion_names_the_last_backup(job, store):
+    apply(job, "mail", "old")
+    job("record", "produce", "mail.old", stdin=b"a\n")
+    job("backup", "create", "--topic", "mail.old", "--store", store)
+    apply(job, "mail", "new")
+    assert VARIABLE in job("audit", "undo", "last", "--dry-run").out
+    job.env[VARIABLE] = store
+    job(*printed_restore(job("audit", "undo", "last", "--dry-run").out), "-y")
+    assert job("record", "consume", "mail.old").out.split() == ["a"]
+
+
+@pytest.mark.parametrize("value", ["", "/no/such/folder"])
+def test_nothing_is_deleted_without_the_named_store(job, value):
+    owner = f"bill{len(value)}"
+    job.env[VARIABLE] = value
+    apply(job, owner, "old")
+    assert "are not deleted" in apply(job, owner, "new", code=1).err
+    job("topic", "describe", f"{owner}.old")
