@@ -96,6 +96,12 @@ def rules_refusal(plan: Plan, rules: RulesCheck) -> GuardDecision | None:
         hint = "read with another group, or without a group"
     elif all(step.action.startswith("record.") for step in plan.steps):
         hint = "the topic does not exist: check its name, or create it with `logctl topic create`"
+    elif plan.state_files:
+        hint = (
+            "nothing is applied: take that edit back in the files, so that the other edits can be applied; for an "
+            "exception, an operator applies the same files once with --override-rules REASON, and the audit journal "
+            "keeps the reason"
+        )
     sentence = f"cannot {plan.title}: {broken_rules_text(rules.broken)}"
     return GuardDecision(GuardVerdict.REFUSE, sentence, hint, broken_rules=rules.broken)
 

@@ -6,8 +6,8 @@ import itertools
 
 import pytest
 
-from logctl.admin.changes.guard import LEVELS, Facts, GuardVerdict, name_of, rule
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.guard import LEVELS, Facts, GuardVerdict, RulesCheck, name_of, rule
+from logctl.admin.changes.operation import Change, Plan, Risk, StateFiles, Step
 from logctl.admin.changes.snapshot import Resource
 
 GO, ASK, NAME, NO = GuardVerdict.GO, GuardVerdict.ASK, GuardVerdict.ASK_NAME, GuardVerdict.REFUSE
@@ -94,3 +94,11 @@ def test_an_unknown_guard_counts_as_the_strictest() -> None:
     refused = rule(plan(Risk.SAFE), Facts("careful", "prod", yes=True))
     assert refused.verdict is NO
     assert "its protection level, --guard 'careful', is unknown to this logctl" in refused.sentence
+
+
+def test_a_broken_rule_tells_a_job_of_state_files_how_to_go_on() -> None:
+    of_files = plan(Risk.SAFE, "orders", "mail")._replace(state_files=StateFiles())
+    refusal = rule(of_files, Facts(yes=True, rules=RulesCheck(("topic orders is protected: ask us",))))
+    assert "topic orders" in refusal.sentence
+    assert "take that edit back in the files" in refusal.hint
+    assert "--override-rules" in refusal.hint
