@@ -37,13 +37,14 @@ def state_schema() -> Schema:
     fields = {
         "owner": _text("The team or application that keeps the file."),
         "scope": {**_mapping(scope), "description": "Shell patterns of the resources that the owner manages."},
+        "unmanaged": {**_mapping(scope), "description": "Shell patterns of the resources that are never removed."},
         "parameters": {"type": "object", "additionalProperties": parameter_schema()},
     }
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "A state file of logctl",
         **_mapping(fields | sections),
-        "dependentRequired": {name: ["owner"] for name in ("scope", *sections)},
+        "dependentRequired": {name: ["owner"] for name in ("scope", "unmanaged", *sections)},
     }
 
 

@@ -160,12 +160,15 @@ def lint_command(
     (
         "files",
         "delete",
+        "prune",
+        "take_over",
         "parameters",
         "throttle",
         "allow",
         "set_passwords",
         "start_groups",
         "on_drift",
+        "revert_drift",
         "strimzi_users",
     ),
 )
@@ -180,12 +183,12 @@ def plan_command(
 ) -> int:
     """Show what `state apply` would change, without changing anything.
 
-    Also lists resources that match the `scope` patterns of a state file but are not declared. With -o json the output
+    Also lists what the files no longer declare, and the undeclared resources in their `scope`. With -o json the output
     is a plan that `state apply --plan FILE` carries out, unless the cluster has changed.
 
     \b
     Example:
-      logctl state plan orders.yaml --delete --exit-code
+      logctl state plan kafka/ --prune --exit-code
     """
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags

@@ -19,6 +19,7 @@ import yaml
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from support.fakes.state_site import planned  # noqa: E402
 from unit.admin.changes.test_plans import topic  # noqa: E402
 from unit.admin.state.test_state_plans import seen  # noqa: E402
 
@@ -26,8 +27,6 @@ from logctl.admin.journal.applied import applied_from  # noqa: E402
 from logctl.admin.state.access_plans import declared_rules  # noqa: E402
 from logctl.admin.state.files import load_state  # noqa: E402
 from logctl.admin.state.lint import lint_state  # noqa: E402
-from logctl.admin.state.plan import ApplyState  # noqa: E402
-from logctl.admin.state.three_way import LastApplied  # noqa: E402
 from logctl.common.collector import collector_paused  # noqa: E402
 
 GOAL_RATIO = 12
@@ -66,7 +65,7 @@ def tasks(folder, owners):
 
     def plan(snapshot, entries):
         with collector_paused():
-            return ApplyState(load_state([folder]), delete=True, last_applied=LastApplied(entries)).plan(snapshot)
+            return planned([folder], snapshot, entries, deletes=True)
 
     unchanged = plan(full, {})
     assert not unchanged.steps

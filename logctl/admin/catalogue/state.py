@@ -34,6 +34,13 @@ def apply(
     delete: Annotated[
         bool, Argument("Also delete resources that match a state file's `scope` patterns but are in no state file.")
     ] = False,
+    prune: Annotated[
+        bool, Argument("Also remove the resources and settings that these files once declared, and no longer do.")
+    ] = False,
+    take_over: Annotated[
+        tuple[str, ...],
+        Argument("An owner or a file that is no longer in use. These files inherit what it applied.", "NAME"),
+    ] = (),
     parameters: Annotated[
         Mapping[str, str] | None,
         Argument("Set a parameter of the state files.", "NAME=VALUE", "--parameter", aliases=("-p",)),
@@ -51,14 +58,18 @@ def apply(
             "a shared cluster -y refuses a revert that deletes records or gives back withdrawn access."
         ),
     ] = None,
+    revert_drift: Annotated[
+        tuple[str, ...],
+        Argument("Revert the drift of this resource, such as topic/orders, whatever --on-drift says.", "PATTERN"),
+    ] = (),
     strimzi_users: Annotated[
         bool, Argument("Also read the ACLs and quotas of Strimzi's KafkaUser resources. Credentials are not changed.")
     ] = False,
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
-    Resources that the files do not declare are kept unless --delete is given. Strimzi's KafkaTopic resources and
-    topicctl's topic files are read too. A changed replication factor moves replicas, with the throttle and safety
+    Without --prune or --delete, nothing is removed. Strimzi's KafkaTopic resources and topicctl's topic files are read
+    too. A changed replication factor moves replicas, with the throttle and safety
     checks of `logctl reassign execute`.
     """
     from logctl.admin.moves.limits import pace_or_default
@@ -73,4 +84,7 @@ def apply(
         start_groups or "empty",
         on_drift,
         strimzi_users,
+        prune=prune,
+        reverts=revert_drift,
+        taken_over=take_over,
     )

@@ -10,6 +10,8 @@ if TYPE_CHECKING:
 
 EXISTENCE: Final = "exists"
 """The field that is set while a resource exists."""
+PASSWORD: Final = "password"
+"""The field of a user whose password an operator has set."""
 LASTING_KINDS: Final = ("topic", "acl", "quota", "user", "replicas", "tier")
 """The kinds of resources on brokers that stay as they were set, unlike offsets and leaders."""
 
@@ -44,3 +46,7 @@ class Difference(NamedTuple):
     """For an undeclared resource, the YAML that would declare the resource."""
     is_edited: bool = False
     """The file has changed too since the last apply."""
+    is_chosen: bool = False
+    """--revert-drift names the resource."""
+    needs_delete: bool = False
+    """The field was added, and only --delete removes the field."""

@@ -88,13 +88,15 @@ class Step(NamedTuple):
 
 
 class StateFiles(NamedTuple):
-    """What a plan of state files has beyond other plans. The first three fields are stored."""
+    """What a plan of state files has beyond other plans. The first four fields are stored."""
 
     applied: Sequence[Mapping[str, Any]] = ()
     """The last applied values that the plan changes (`journal/applied.py`)."""
     forgotten: Sequence[str] = ()
     """The names of the last applied values that the plan removes."""
     on_drift: str | None = None
+    chosen_reverts: Sequence[str] = ()
+    """The names of the records whose drift --revert-drift reverts."""
     drift: tuple[Difference, ...] | None = None
     """The drift that the plan reverts or keeps; None until a stored plan is compared again."""
     edits: tuple[Difference, ...] = ()
@@ -189,6 +191,8 @@ class Plan(NamedTuple):
         aims = dict(self.aims)  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
         if (files := self.state_files) and (files.applied or files.forgotten or files.on_drift):
             aims["state_files"] = {"applied": files.applied, "forgotten": files.forgotten, "on_drift": files.on_drift}
+        if files and files.chosen_reverts:
+            aims["reverted_drift"] = list(files.chosen_reverts)
         if self.assessed_warnings:
             aims["assessed_warnings"] = self.assessed_warnings
         document: dict[str, Any] = concealed(

@@ -54,6 +54,8 @@ def plan_from(document: object, where: str) -> Plan:
     identities = node["service_ids"]
     aims = dict(node["aims"].mapping()) if node["aims"].value else {}
     files = _state_files(node["aims"]["state_files"]) if aims.pop("state_files", None) else StateFiles()
+    if aims.pop("reverted_drift", None):
+        files = files._replace(chosen_reverts=node["aims"]["reverted_drift"].texts())
     assessed = node["aims"]["assessed_warnings"].texts() if aims.pop("assessed_warnings", None) else ()
     return Plan(
         title=node["title"].text(),

@@ -188,9 +188,13 @@ def totals_line(plan: Plan) -> str:
         if field == EXISTENCE and resource in changed:  # such as a soft deletion
             changed.remove(resource)
             (deleted if present else added).add(resource)
-    counts = {"addition": added, "change": changed, "deletion": deleted, "drift": files.drift or ()}
-    ending = "" if not files.drift else " kept" if files.on_drift == OnDrift.KEEP else " reverted"
-    return ", ".join(counted(len(members), noun) for noun, members in counts.items()) + ending
+    counts = {"addition": added, "change": changed, "deletion": deleted}
+    totals = [counted(len(members), noun) for noun, members in counts.items()]
+    drift = files.drift or ()
+    kept = sum(files.on_drift == OnDrift.KEEP and not difference.is_chosen for difference in drift)
+    fates = {"kept": kept, "reverted": len(drift) - kept}
+    totals += [f"{counted(count, 'drift')} {fate}" for fate, count in fates.items() if count] or ["0 drifts"]
+    return ", ".join(totals)
 
 
 def _is_absent(state: Mapping[str, Any] | None) -> bool:

@@ -1,7 +1,7 @@
 """Stores what state files last applied to each resource, and who owns the resource.
 
 Any writer of the team's topic can forge an entry. An entry therefore only decides whether a difference between a file
-and the cluster is an edit or drift; none of its values is ever sent to the cluster.
+and the cluster is an edit or drift, and what --prune previews; none of its values is ever sent to the cluster.
 """
 
 from __future__ import annotations
@@ -23,13 +23,26 @@ Values = Mapping[str, str | None]
 """The fields of a resource, such as settings or limits; None stands for a field that is not set."""
 
 
+class Claim(NamedTuple):
+    """An owner's declaration of a resource. `state/locations.py` and `state/owners.py` explain the fields."""
+
+    owner: str
+    source: str = ""
+    """A digest of the command's path and parameters. Release 0.7.0 stores no further field."""
+    tree: str = ""
+    path: str = ""
+    parameters: str = ""
+    group: str = ""
+    heir: str = ""
+
+
 class Applied(NamedTuple):
     """The last applied values of one resource. `name` is 'KIND/RESOURCE'."""
 
     name: str
     values: Values = MappingProxyType({})
     is_complete: bool = False
-    """The file manages all settings, so a setting that `values` lacks was not set."""
+    """The file manages all settings. Only release 0.7.0 reads this field."""
     unconfirmed: Values = MappingProxyType({})
     """The earlier values of the fields that an unfinished apply was changing."""
     declared: Sequence[str] = ()
@@ -38,18 +51,42 @@ class Applied(NamedTuple):
     file: str = ""
     description: str = ""
     source: str = ""
-    """A digest of the command's path and parameters, because an owner's files may be applied separately."""
     at: str = ""
     other_owners: Mapping[str, str] = {}
     """The further owners that declare the resource, each with its `source`."""
+    dropped: Sequence[str] = ()
+    """The fields that the file named earlier, and that may still be set."""
+    locations: Mapping[str, Mapping[str, str]] = {}
+    """By owner, the further fields of the claim."""
+
+    def claims(self) -> list[Claim]:
+        """Return the claims, first that of `owner`."""
+        sources = {self.owner: self.source, **self.other_owners} if self.owner else {}
+        return [Claim(owner, source, **self.locations.get(owner, {})) for owner, source in sources.items()]
+
+    def with_claims(self, claims: Sequence[Claim]) -> Applied:
+        if list(claims) == self.claims():
+            return self
+        first, *others = claims
+        file = first.path.rpartition("/")[2] or (self.file if first.owner == self.owner else "")
+        locations = {
+            claim.owner: {name: value for name in _LOCATION if (value := getattr(claim, name))} for claim in claims
+        }
+        other_owners = {claim.owner: claim.source for claim in others}
+        return self._replace(
+            owner=first.owner, source=first.source, file=prose(file), other_owners=other_owners, locations=locations
+        )
 
 
+_LOCATION: Final = ("tree", "path", "parameters", "group", "heir")
 _VALUES: Final = mapping_of(text, nullable(text))
 _SHAPE: Final = object_of(
     {"name": text, "values": _VALUES},
     is_complete=FLAG,
     unconfirmed=_VALUES,
     declared=list_of(text),
+    dropped=list_of(text),
+    locations=mapping_of(text, object_of({}, **dict.fromkeys(_LOCATION, prose))),
     owner=text,
     other_owners=mapping_of(text, prose),
     **dict.fromkeys(("file", "description", "source", "at"), prose),
@@ -78,7 +115,7 @@ def note_replaced_settings(cluster: Cluster, topic: str, earlier: Values) -> Non
     name = applied_name(Resource("topic", topic))
     try:
         entry = newest_entries(APPLIED.stored(cluster)).get(name, Applied(name, {}, unconfirmed={}))
-        if not entry.is_complete:
+        if not entry.owner:
             APPLIED.add(cluster, [entry._replace(values={**entry.values, **earlier}, at=entry_time())])
     except LogctlError as error:
         cluster.warn_operator(f"state files may lower the retention of topic {topic} again: {error.message}")

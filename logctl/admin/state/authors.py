@@ -11,7 +11,7 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.drift import EXISTENCE, Difference
+from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Difference
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.snapshot import Resource
@@ -43,6 +43,10 @@ def store_earlier_adoptions(plan: Plan, session: Session) -> None:
         _ADOPTIONS.add(session.cluster, [_Adoption(**entry) for entry in entries])
 
 
+def _sets_password(change: Change) -> bool:
+    return change.resource.kind == "user" and any((change.after or {}).get("mechanisms", {}).values())
+
+
 class Authors:
     """The last journalled change of each field of these resources. The journal is read at the first question."""
 
@@ -51,8 +55,13 @@ class Authors:
 
     def of(self, difference: Difference) -> JournalledPlan | None:
         """Return the change that set the present value; None if another tool did, or the entry has expired."""
-        record, value = self._last_changes.get(difference[:2], (None, None))
+        record, value = self._last_changes.get((difference.resource, difference.field), (None, None))
         return record if is_same(difference.field, value, difference.present, {}) else None
+
+    def of_password(self, user: Resource) -> JournalledPlan | None:
+        """Return the last change that replaced a password of the user."""
+        record, _ = self._last_changes.get((user, PASSWORD), (None, None))
+        return record
 
     def is_earlier_hotfix(self, difference: Difference) -> bool:
         """Return whether release 0.6.0 would protect the present value. A resource's creation counts only if that
@@ -70,7 +79,7 @@ class Authors:
 
     def _is_unjournalled_hotfix(self, difference: Difference) -> bool:
         """Return whether another tool has replaced a value that release 0.6.0 applied, or its restore set the value."""
-        if change := self._last_changes.get(difference[:2]):
+        if change := self._last_changes.get((difference.resource, difference.field)):
             return self._was_applied_earlier(difference) and not change[0].release and difference.field != EXISTENCE
         creation, _ = self._last_changes.get((difference.resource, EXISTENCE), (None, None))
         steps = creation.document["steps"] if creation and not creation.release else ()
@@ -111,6 +120,9 @@ class Authors:
                 UsageError, ArithmeticError, AttributeError, TypeError, ValueError
             ):  # forged, or of a later release
                 for change in self._sent_changes(record):
+                    was_known = change.before is not None or (change.resource, EXISTENCE) in changes
+                    if was_known and _sets_password(change):
+                        changes[change.resource, PASSWORD] = record, None
                     changes |= {(resource, field): (record, new) for resource, field, _, new in changed_values(change)}
         return changes
 

@@ -8,14 +8,15 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls import acls
 from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.drift import EXISTENCE, Difference
+from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Difference
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic
 from logctl.admin.configs.closing_marker import marker_of
-from logctl.admin.journal.applied import Values
+from logctl.admin.journal.applied import Values, applied_name
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT
 from logctl.admin.state.declared_topic import DeclaredTopic
-from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item, noun_of
+from logctl.admin.state.entries import DeclaredQuota, DeclaredUser
+from logctl.admin.state.files import Declared, Item, resource_of
 from logctl.admin.team.field_values import (
     COUNTS,
     SET,
@@ -31,7 +32,7 @@ _EXISTS: Final = {EXISTENCE: SET}
 
 
 class Compared(NamedTuple):
-    """A resource that the files declare in `item`, or else an undeclared resource in the scope of `owner`."""
+    """A resource that the files declare in `item`, or else an undeclared resource of `owner`."""
 
     resource: Resource
     owner: str
@@ -46,6 +47,7 @@ class Compared(NamedTuple):
     """The entry of a state file that would declare an undeclared resource."""
     masked: Collection[str] = ()
     """The fields whose values must not be shown."""
+    replaces_password: bool = False
 
     def shown(self, difference: Difference) -> Difference:
         """Return the difference as a plan may show it."""
@@ -88,11 +90,11 @@ def compared_resources(declared: Declared, snapshot: Snapshot, temporary: Tempor
 
 
 def undeclared_resources(
-    in_scope: Iterable[tuple[str, Rule | str, str]], snapshot: Snapshot, temporary: TemporarySettings
+    removed: Iterable[tuple[str, Rule | str, str]], snapshot: Snapshot, temporary: TemporarySettings
 ) -> Iterator[Compared]:
-    """Yield the resources of `KindPlan.in_scope`."""
+    """Yield the resources of `KindPlan.removed`."""
     subjects = {str(subject): (subject, limits) for subject, limits in quotas.quotas_seen(snapshot).items()}
-    for section, thing, owner in in_scope:
+    for section, thing, owner in removed:
         name = str(thing)
         present: Values = _EXISTS
         entry: dict[str, Any] = thing._asdict() if isinstance(thing, Rule) else {"name": name}
@@ -107,16 +109,18 @@ def undeclared_resources(
         yield Compared(resource_of(section, name), owner, {}, present, is_complete=True, entry=entry)
 
 
-def resource_of(section: str, name: str) -> Resource:
-    """Return the resource of an entry in a section of the files."""
-    return Resource(noun_of(section).lower(), name)
-
-
 def declaring_drift(declared: Declared, drift: Iterable[Difference], resources: Iterable[Compared]) -> Declared:
     """Return the declarations of files that have adopted the drift."""
     kept: dict[Resource, dict[str, str | None]] = {}
+    passwords = set()
+    earlier_fields = dict(declared.removals.earlier_fields)
     for difference in drift:
+        if difference.field == PASSWORD and difference.resource.kind == "user":
+            passwords.add(difference.resource.name)
+            continue
         kept.setdefault(difference.resource, {})[difference.field] = difference.present
+        name = applied_name(difference.resource)
+        earlier_fields[name] = set(earlier_fields.get(name, ())) - {difference.field}
     keeping = {compared.resource: compared.keeping for compared in resources}
     items = []
     for item in declared.items:
@@ -124,7 +128,12 @@ def declaring_drift(declared: Declared, drift: Iterable[Difference], resources: 
             items.append(item)
         elif EXISTENCE not in kept[resource] and (keep := keeping[resource]):
             items.append(item._replace(wanted=keep(kept[resource])))
-    return declared._replace(items=tuple(items), kept=frozenset(kept))
+    return declared._replace(
+        items=tuple(items),
+        kept=frozenset(kept),
+        kept_passwords=frozenset(passwords),
+        removals=declared.removals._replace(earlier_fields=earlier_fields),
+    )
 
 
 def compared_item(

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import hashlib
-import json
-import os
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection
 from functools import partial
 from typing import Final
 
@@ -15,13 +12,14 @@ from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.applied import APPLIED, applied_from, newest_entries
+from logctl.admin.journal.applied import APPLIED, applied_from, applied_name, newest_entries
 from logctl.admin.journal.declarations import identified_cluster
 from logctl.admin.journal.journal import entry_time
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.state.authors import Authors, store_earlier_adoptions
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_text import edit_row, kept_warning, refusal, reverted_warning
+from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.team.field_values import SET, changed_values
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
@@ -30,19 +28,7 @@ from logctl.tier.names import TOPIC_SWITCH
 _RETENTION: Final = ("retention.ms", "retention.bytes", "cleanup.policy", TOPIC_SWITCH)
 
 
-def file_sources(paths: Sequence[str], files: Collection[str], parameters: Mapping[str, str]) -> dict[str, str]:
-    """Return the source of each file: a digest of the file or folder that the command names. Stdin has none."""
-    folders = {os.path.normpath(path) for path in paths if os.path.isdir(path)}
-
-    def source(file: str) -> str:
-        path = os.path.normpath(file)
-        named = folder if (folder := os.path.dirname(path) or ".") in folders else path
-        return hashlib.sha256(json.dumps([named, parameters], sort_keys=True, default=str).encode()).hexdigest()[:6]
-
-    return {file: source(file) for file in files if file != "-" and not file.startswith("/dev/")}
-
-
-def read_last_applied(session: Session, sources: Mapping[str, str], on_drift: str | None) -> LastApplied | None:
+def read_last_applied(session: Session, on_drift: str | None, *, prunes: bool = False) -> LastApplied | None:
     """Return None if the values cannot be read. Raises OperationFailed if the operator's choice depends on them."""
     cluster = session.cluster if session.cluster.cluster_id else identified_cluster(session)
     try:
@@ -50,6 +36,9 @@ def read_last_applied(session: Session, sources: Mapping[str, str], on_drift: st
             raise OperationFailed(outage.message)
         stored = APPLIED.stored(cluster)
     except OperationFailed as error:
+        if prunes:
+            message = f"what the files once declared is unknown without the last applied values: {error.with_hint()}"
+            raise OperationFailed(message, "repeat the command when they can be read, or leave out --prune") from None
         message = f"edits and drift cannot be separated without the last applied values: {error.with_hint()}"
         if on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
             raise OperationFailed(
@@ -58,52 +47,54 @@ def read_last_applied(session: Session, sources: Mapping[str, str], on_drift: st
         cluster.warn_operator(message)
         return None
     unshared = {entry.name for entry, by in stored if by is None} if not outage and is_shared(cluster) else set()
-    return LastApplied(newest_entries(stored), sources, partial(Authors, session), unshared)
+    return LastApplied(newest_entries(stored), partial(Authors, session), unshared)
 
 
-def _judged(plan: Plan, session: Session) -> Plan:
+def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     """Return the plan with its drift as consequences, and with the refusal for a run without a prompt."""
     files = plan.state_files or StateFiles()
     is_saved = files.drift is None
     drift = _drift_of_saved_plan(plan, files, session) if files.drift is None else files.drift
     if not drift:
         return plan
-    if files.on_drift == OnDrift.KEEP and not is_saved:
-        return plan._replace(state_files=files._replace(consequences=(*map(kept_warning, drift), *files.consequences)))
-    if files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
-        raise refusal("the plan would revert drift", drift)
-    at_risk = plan.topics_losing_records
-    harms = {entry: harm for entry in drift if (harm := _harm(entry, at_risk))}
+    undecided = [entry for entry in drift if not entry.is_chosen]
+    kept = undecided if files.on_drift == OnDrift.KEEP and not is_saved else []
+    if undecided and not kept and files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
+        raise refusal("the plan would revert drift", undecided)
+    reverted = [entry for entry in drift if entry.is_chosen or not kept]
+    at_risk = plan.topics_losing_records if reverted else ()
+    harms = {entry: _harm(entry, at_risk) for entry in reverted}
+    unconfirmed = {entry: harm for entry, harm in harms.items() if harm and not entry.is_chosen}
     refused: Declined | None = None
-    if harms and files.on_drift is None and is_shared(session.cluster):
-        refused = refusal(f"a revert of drift {' and '.join(dict.fromkeys(harms.values()))}", [*harms])
-    warnings = (
-        reverted_warning(entry, harms.get(entry, ""), is_refused=bool(refused and entry in harms))
-        for entry in sorted(drift, key=lambda entry: entry not in harms)
-    )
-    files = files._replace(
-        drift=drift,
-        consequences=(*warnings, *map(edit_row, files.edits), *files.consequences),
-        unprompted_refusal=refused,
-    )
-    return plan._replace(state_files=files)
+    if unconfirmed and files.on_drift is None and is_shared(session.cluster):
+        refused = refusal(f"a revert of drift {' and '.join(dict.fromkeys(unconfirmed.values()))}", [*unconfirmed])
+    warnings = [
+        reverted_warning(entry, harms[entry], is_refused=refused is not None and entry in unconfirmed)
+        for entry in sorted(reverted, key=lambda entry: not harms[entry])
+    ]
+    edits = map(edit_row, files.edits if reverted else ())
+    consequences = (*warnings, *edits, *map(kept_warning, kept), *files.consequences)
+    return plan._replace(state_files=files._replace(drift=drift, consequences=consequences, unprompted_refusal=refused))
 
 
 def _harm(drift: Difference, at_risk: Collection[str]) -> str:
-    """Return what the revert does that -y does not confirm. The deletion of a whole topic is asked for by --delete."""
+    """Return what the revert does that -y does not confirm; else ''. The deletion of a whole topic is asked for by
+    --delete or --prune."""
     kind, name = drift.resource
     if kind == "topic":
-        return "deletes records" if name in at_risk and drift.field in _RETENTION and drift.where else ""
-    withdrawn = SET if kind == "acl" and name.startswith("deny ") else None
-    return (
-        "gives back withdrawn access" if kind in ("acl", "user") and drift.present == withdrawn and drift.author else ""
-    )
+        is_declared_retention = drift.field in _RETENTION and bool(drift.where)
+        return "deletes records" if is_declared_retention and name in at_risk else ""
+    if kind not in ("acl", "user") or not drift.author:
+        return ""
+    is_denial = kind == "acl" and name.startswith("deny ")
+    has_withdrawn_access = drift.present == SET if is_denial else drift.present is None
+    return "gives back withdrawn access" if has_withdrawn_access else ""
 
 
 def _drift_of_saved_plan(plan: Plan, files: StateFiles, session: Session) -> tuple[Difference, ...]:
     """Compare the values that the plan replaces, which the cluster is known to have still."""
     began_s = time.monotonic()
-    if not plan.changes or plan.wants.needs_no_broker or not (last := read_last_applied(session, {}, files.on_drift)):
+    if not plan.changes or plan.wants.needs_no_broker or not (last := read_last_applied(session, files.on_drift)):
         return ()
     owners, known = state_file_owners(plan.title), {entry.owner for entry in last.entries.values()}
     owner = min(owners, key=known.__contains__)
@@ -113,7 +104,11 @@ def _drift_of_saved_plan(plan: Plan, files: StateFiles, session: Session) -> tup
             present = {field: old for _, field, old, _ in fields if change.before is not None}
             declared = {field: new for _, field, _, new in fields if change.after is not None}
             resources.append(Compared(change.resource, owner, declared, present, is_complete=True))
-    drift = tuple(entry._replace(where="the plan") for entry in Comparison(last, resources, {}, deletes=True).drift())
+    comparison = Comparison(last, resources, {}, Removals(deletes=True), was_applied=owner in known)
+    drift = tuple(
+        entry._replace(where="the plan", is_chosen=applied_name(entry.resource) in files.chosen_reverts)
+        for entry in comparison.drift()
+    )
     session.deadline.extend(time.monotonic() - began_s)
     return drift
 
@@ -142,7 +137,7 @@ def _store(plan: Plan, session: Session, *, has_succeeded: bool) -> None:
 
 STATE_FILES_KIND: Final = ResourceKind(
     "state-files",
-    check_assessed=_judged,
+    check_assessed=_with_drift_warnings,
     before_steps=partial(_store, has_succeeded=False),
     after_success=partial(_store, has_succeeded=True),
 )

@@ -1,19 +1,22 @@
-"""Describes drift, and the lines with which a state file adopts it."""
+"""Describes drift, the lines with which a state file adopts it, and the names by which an operator reverts it."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from shlex import quote
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
-from logctl.admin.changes.drift import EXISTENCE, Difference
+from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Difference
+from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.wording import join_names
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL
 from logctl.admin.team.field_values import OPTIONAL, PRIVATE
 from logctl.common.errors import Declined
+from logctl.common.patterns import matches
 
 _SHOWN: Final = 20
 _FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}
@@ -22,8 +25,11 @@ _SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechani
 
 def drift_sentence(drift: Difference) -> str:
     """Return what has changed outside the files, and who made the change."""
-    resource, field, present, declared, _, _, author = drift[:7]
-    if field == EXISTENCE or resource.kind == "user":
+    resource, field, author = drift.resource, drift.field, drift.author
+    present, declared = drift.present, drift.declared
+    if _is_password(drift):
+        text = f"the password of {resource} was set"
+    elif field == EXISTENCE or resource.kind == "user":
         subject = resource if field == EXISTENCE else f"the {field} password of {resource}"
         text = f"{subject} was {'created' if present else 'deleted'}"
     else:
@@ -33,32 +39,72 @@ def drift_sentence(drift: Difference) -> str:
     return with_units(f"{text} {who}{wanted}")
 
 
+def _is_password(drift: Difference) -> bool:
+    return drift.resource.kind == "user" and drift.field == PASSWORD
+
+
 def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Consequence:
     message = f"this plan reverts drift{harm and f', which {harm}'}: {drift_sentence(drift)}"
-    advice = "`state apply -y` refuses this revert without --on-drift" if is_refused else "--on-drift keep leaves drift"
+    advice = "--on-drift keep leaves drift"
+    if is_refused:
+        advice = "`state apply -y` refuses this revert without --on-drift"
+    elif drift.is_chosen:
+        advice = ""
     return warning("changes-reverted", message, advice, **_fields(drift), refused=is_refused)._replace(
         urgency=Urgency.FIRST if harm else Urgency.USUAL
     )
 
 
 def kept_warning(drift: Difference) -> Consequence:
-    message, advice = f"drift is kept: {drift_sentence(drift)}", f"to adopt it, {_adoption(drift)}"
+    message = f"drift is kept: {drift_sentence(drift)}"
     if drift.is_edited:
-        message, advice = (
-            f"{message}, and the file's edit is not applied",
-            f"{advice}; or set the file's value directly",
-        )
+        message += ", and the file's edit is not applied"
+    option = f"--revert-drift {quote(applied_name(drift.resource))}"
+    if _is_password(drift):
+        advice = f"to set the declared password, add {option}"
+    elif drift.needs_delete:
+        advice = f"to adopt it, {_adoption(drift)}; to revert it, add --delete {option}"
+    else:
+        advice = f"to adopt it, {_adoption(drift)}; to revert it, add {option}"
     return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
 
 
 def edit_row(edit: Difference) -> Consequence:
     """Return the row that sets an edit apart from the reverts of the same plan."""
-    resource, field, present, declared = edit[:4]
+    resource, field, present, declared = edit.resource, edit.field, edit.present, edit.declared
     if field == EXISTENCE:
         text = f"{'delete' if present else 'add'} {resource}"
     else:
         text = f"remove {field} of {resource}" if declared is None else f"set {field}={declared} of {resource}"
     return note("file-edited", with_units(text), **_fields(edit))._replace(label="Edits of the files")
+
+
+def with_chosen_reverts(drift: Iterable[Difference], patterns: Sequence[str]) -> tuple[Difference, ...]:
+    """Return the drift, marked where --revert-drift names the resource. An exact name is no pattern, because the name
+    of an ACL can contain '*'."""
+    drift = tuple(drift)
+    exact = {name for entry in drift for name in _names(entry)}.intersection(patterns)
+    wildcards = [pattern for pattern in patterns if pattern not in exact]
+
+    def is_chosen(entry: Difference) -> bool:
+        return not entry.needs_delete and any(name in exact or matches(name, wildcards) for name in _names(entry))
+
+    return tuple(entry._replace(is_chosen=is_chosen(entry)) for entry in drift)
+
+
+def unused_reverts(drift: Sequence[Difference], patterns: Sequence[str]) -> Iterator[str]:
+    """Yield a warning for each value of --revert-drift that reverts nothing."""
+    names = [name for entry in drift if entry.is_chosen for name in _names(entry)]
+    for pattern in patterns:
+        if not any(matches(name, [pattern]) for name in names):
+            yield (
+                f"--revert-drift {pattern} matches no drift that the plan can revert; name a resource such as "
+                "topic/orders, and add --delete for a setting or a resource that was added"
+            )
+
+
+def _names(drift: Difference) -> tuple[str, str]:
+    return applied_name(drift.resource), drift.resource.name
 
 
 def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
@@ -67,7 +113,7 @@ def refusal(reason: str, drift: Sequence[Difference]) -> Declined:
     error = Declined(
         f"{summary}: {join_names(sentences, _SHOWN)}",
         "a new plan with --on-drift keep applies only the files' edits, and prints the lines that adopt the drift; "
-        "--on-drift revert applies the files as they are",
+        "--revert-drift KIND/NAME reverts the drift of one resource, and --on-drift revert all drift",
     )
     error.lines = (summary, *sentences)
     return error

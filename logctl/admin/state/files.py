@@ -6,6 +6,7 @@
       acls: ['User:payments-*', {resource_type: group, resource_name: 'payments-*'}]
       quotas: ['user=payments-*']
       users: ['payments-*']
+    unmanaged: {topics: [payments-old]}      # what the owner lets go of, without deleting it
     topics:
       - name: payments-in
         partitions: 6
@@ -35,55 +36,43 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.acls.rules import Rule, pattern_meant, word_from
+from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.documents import Value, files_of, read_documents
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.listings.wording import join_names
 from logctl.admin.plugins import declaration, plugins
-from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
-from logctl.admin.state.acl_presets import preset_rules, refuse_large_expansion
-from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
+from logctl.admin.quotas.quotas import ChangeQuota, Quota
+from logctl.admin.state.acl_presets import refuse_large_expansion
+from logctl.admin.state.declared_topic import DeclaredTopic
+from logctl.admin.state.entries import (
+    DeclaredQuota,
+    check_entry,
+    is_preset,
+    read_quota,
+    read_rules,
+    read_topic,
+    read_user,
+)
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, file_matches, tool_of, unread_users
 from logctl.admin.state.hooks import StateFormat
+from logctl.admin.state.removals import Removals
 from logctl.admin.state.scope_patterns import ScopeIndex, scope_findings
 from logctl.admin.state.strimzi_users import KafkaUser
 from logctl.admin.topics.changes import CreateTopic
-from logctl.admin.users import users
-from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError
+from logctl.common.files.text import source_name
 from logctl.common.patterns import PatternFinding, matches
-from logctl.security.acl import CLUSTER_NAME
 
 SECTIONS: Final = {section.name: section for plugin in plugins() for section in plugin.state_sections}
 """The sections that services declare."""
 KINDS: Final = ("topics", "acls", "quotas", "users", *(name for name, section in SECTIONS.items() if section.is_list))
 """The sections that are lists, and that a scope can name."""
 _CALLED: Final = {"topics": "topic", "acls": "ACL", "quotas": "quota", "users": "user"}
-_FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", *KINDS, *SECTIONS)))
+_FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", "unmanaged", *KINDS, *SECTIONS)))
 
 
 Attempt = Callable[[], AbstractContextManager[None]]
 """Encloses the reading of a file, a document or an entry. If it suppresses a UsageError, only that part is left out."""
-
-
-class DeclaredUser(NamedTuple):
-    """A user that shall exist. `password`: where it is found when it has to be set. With `iterations` None, an
-    existing credential keeps its count."""
-
-    name: str
-    mechanisms: tuple[str, ...] = ()
-    password: str | None = None
-    iterations: int | None = None
-
-    def __str__(self) -> str:
-        return self.name
-
-
-class DeclaredQuota(NamedTuple):
-    subject: Subject
-    limits: dict[str, float]
-
-    def __str__(self) -> str:
-        return str(self.subject)
 
 
 class Item(NamedTuple):
@@ -98,6 +87,10 @@ class Item(NamedTuple):
     def where(self) -> str:
         return self.entry.where
 
+    @property
+    def is_of_other_tool(self) -> bool:
+        return self.owner in (STRIMZI, TOPICCTL)
+
     def __str__(self) -> str:
         return f"{noun_of(self.kind)} {self.wanted}"
 
@@ -105,6 +98,11 @@ class Item(NamedTuple):
 def noun_of(kind: str) -> str:
     """Return the word for one resource of a kind."""
     return _CALLED.get(kind) or SECTIONS[kind].noun
+
+
+def resource_of(section: str, name: str) -> Resource:
+    """Return the resource of an entry in a section of the files."""
+    return Resource(noun_of(section).lower(), name)
 
 
 class RulePattern(NamedTuple):
@@ -161,20 +159,22 @@ class Owner(NamedTuple):
 
 class Declared(NamedTuple):
     """All files together. `sections`: each owner with the kinds that its files have a list of, even an empty one.
-    `warnings`: what the files of other tools declare, and logctl does not carry out. `spared`: by kind and name,
-    the positions of other tools' declarations in unread subfolders; their deletion is refused."""
+    `warnings`: what the files of other tools declare, and logctl does not carry out. `in_subfolders`: by kind and
+    name, the declarations in unread subfolders."""
 
     items: tuple[Item, ...]
     owners: tuple[Owner, ...]
     files: tuple[str, ...] = ()
     sections: frozenset[tuple[str, str]] = frozenset()
     warnings: tuple[str, ...] = ()
-    spared: Mapping[tuple[str, str], str] = {}
+    in_subfolders: Mapping[tuple[str, str], Item] = {}
     kept: frozenset[tuple[str, str]] = frozenset()
     """By kind and name, the undeclared resources that stay because they are drift."""
-    other_owners: Mapping[str, str] = {}
-    """By the name of their applied values, the resources that other owners last applied, with those owners."""
-    spares_others: bool = True
+    kept_passwords: frozenset[str] = frozenset()
+    removals: Removals = Removals()
+    unmanaged: tuple[OwnerScope, ...] = ()
+    parameters: Mapping[str, Any] = {}
+    reads_users: bool = False
     kafka_users: Mapping[tuple[str, str], KafkaUser] = {}
     skipped: str = ""
     """A clause that says which parts of the input are not applied."""
@@ -191,8 +191,20 @@ class Declared(NamedTuple):
         return [item for item in self.items if item.kind == kind]
 
     def scoped(self, kind: str) -> bool:
-        """Is anything of this kind to be looked at beyond what is declared?"""
+        """Whether a scope covers this kind."""
         return any(owner.limits(kind) for owner in self.owners)
+
+    def left_behind(self, kind: str) -> list[str]:
+        """Return the names of the resources of this kind that the files have dropped."""
+        prefix = f"{resource_of(kind, '').kind}/"
+        return [name.removeprefix(prefix) for name in self.removals.left_behind if name.startswith(prefix)]
+
+    def concerns(self, kind: str) -> bool:
+        """Whether the existing resources of this kind must be read."""
+        return bool(self.of(kind) or self.scoped(kind) or self.left_behind(kind))
+
+    def is_unmanaged(self, kind: str, thing: Rule | str) -> bool:
+        return any(patterns.covers(kind, thing) for patterns in self.unmanaged)
 
     def scope_warnings(self, kind: str, existing: Iterable[Rule | str]) -> list[str]:
         """Return the warnings about a kind's misspelt scope patterns. Raises UsageError for a regular expression."""
@@ -205,7 +217,7 @@ class Declared(NamedTuple):
         return self.indexes[kind].samples([*existing, *(thing_of(item.wanted) for item in self.of(kind))])
 
     def claimants(self, kind: str, thing: Rule | str) -> list[str]:
-        """The owners whose scope covers it."""
+        """Return the owners whose scope covers the resource."""
         return self.indexes[kind].owners_of(thing) if kind in self.indexes else []
 
 
@@ -221,26 +233,29 @@ def load_state(
     paths: Sequence[str],
     *,
     deletes: bool = False,
+    prunes: bool = False,
     parameters: Mapping[str, Any] | None = None,
     attempt: Attempt = nullcontext,
     strimzi_users: bool = False,
 ) -> Declared:
-    """What the files (and those in the folders) declare. `deletes`: undeclared resources are to be deleted. Raises
-    UsageError that names file, line and field."""
+    """Return what the files, and those in the folders, declare. Raises UsageError that names file, line and field."""
     files = files_of(paths)
     documents = list(_documents(files, parameters or {}, attempt))
-    if deletes:
-        _refuse_valueless_sections(documents)
+    if deletes or prunes:
+        _refuse_valueless_sections(documents, "--delete" if deletes else "--prune")
+    if prunes:
+        _refuse_empty_files(files, documents)
     declared = declared_in(documents, files, attempt, strimzi_users=strimzi_users)
-    if unread := _in_subfolders(paths, files, parameters or {}, deletes):
+    declared = declared._replace(removals=Removals(deletes, prunes), parameters=parameters or {})
+    if unread := _in_subfolders(paths, files, parameters or {}, deletes or prunes):
         warning = f"subfolders are not read: {join_names(list(unread))}; to apply these files, name their folders too"
-        items = [item for items in unread.values() for item in items if deletes]
-        spared = {(item.kind, str(item.wanted)): item.where for item in items if item.owner in (STRIMZI, TOPICCTL)}
+        items = sorted((item for items in unread.values() for item in items), key=lambda item: item.is_of_other_tool)
+        in_subfolders = {(item.kind, str(item.wanted)): item for item in items}
         if deletes:
             warning += "; --delete treats the resources in logctl's unread state files as undeclared"
-        declared = declared._replace(warnings=(*declared.warnings, warning), spared=spared)
+        declared = declared._replace(warnings=(*declared.warnings, warning), in_subfolders=in_subfolders)
         declared = declared._replace(skipped=declared.skipped or "the files in subfolders were skipped")
-        if deletes and strimzi_users:
+        if (deletes or prunes) and strimzi_users:
             declared = declared._replace(kafka_users={**unread_users(unread), **declared.kafka_users})
     if not declared.owners:
         message = f"no topics, ACLs or other resources are declared in {', '.join(files)}"
@@ -259,13 +274,13 @@ def _in_subfolders(
             suffix = file.suffix.lower()
             is_hidden = any(part.startswith(".") for part in file.relative_to(folder).parts)
             if suffix in (".yaml", ".yml", ".json") and not is_hidden and file.resolve() not in read:
-                items = _items_if_valid(str(file), given, deletes)
+                items = items_if_valid(str(file), given, deletes)
                 if items or suffix != ".json" or file_matches(str(file), r"kind\W+KafkaUser"):
                     unread[str(file)] = items
     return unread
 
 
-def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
+def items_if_valid(file: str, given: Mapping[str, Any], deletes: bool = False) -> list[Item]:
     """Return what a file declares. With `deletes`, raises UsageError for an invalid file of Strimzi or topicctl."""
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
@@ -302,13 +317,22 @@ def _documents(
             yield from documents
 
 
-def _refuse_valueless_sections(documents: Iterable[Value]) -> None:
-    """A template leaves a section without a value when it lacks its input. Raises UsageError."""
+def _refuse_empty_files(files: Iterable[str], documents: Iterable[Value]) -> None:
+    """Raise UsageError for a file without a document, which a failed template or export leaves."""
+    filled = {document.file for document in documents}
+    for file in map(source_name, files):
+        if file not in filled:
+            hint = "to remove all that the file declared, delete the file, or keep only its line `owner`"
+            raise UsageError(f"{file} is empty, which --prune does not accept", hint)
+
+
+def _refuse_valueless_sections(documents: Iterable[Value], option: str) -> None:
+    """Raise UsageError for a section without a value, which a template leaves when it lacks its input."""
     for document in documents:
         for name, section in document.pairs().items():
             if name in KINDS and section.is_null:
                 raise section.wrong(
-                    "the section has no value, which --delete does not accept",
+                    f"the section has no value, which {option} does not accept",
                     f"list the section's entries, or write `{name}: []` to declare that there are none",
                 )
 
@@ -326,6 +350,7 @@ def declared_in(
     items: list[Item] = []
     scopes: dict[str, list[OwnerScope]] = {}
     sections: set[tuple[str, str]] = set()
+    unmanaged: list[OwnerScope] = []
     foreign = ForeignTopics(reads_users=strimzi_users)
     for document in documents:
         if tool := tool_of(document):
@@ -343,6 +368,7 @@ def declared_in(
         with attempt():
             owner = document.fields(document.pairs(), required=("owner",))["owner"].text()
             scope = _scope(fields["scope"]) if "scope" in fields else scope
+            unmanaged += [_scope(fields["unmanaged"])] if "unmanaged" in fields else []
         scopes.setdefault(owner, []).append(scope)
         for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
             with attempt():
@@ -351,7 +377,7 @@ def declared_in(
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
     declared = Declared(tuple(_without_overlaps(items)), owners, tuple(files), frozenset(sections), foreign.warnings)
     indexes = {kind: ScopeIndex({owner.name: owner.patterns(kind) for owner in owners}) for kind in KINDS}
-    declared = declared._replace(indexes=indexes)
+    declared = declared._replace(indexes=indexes, unmanaged=tuple(unmanaged), reads_users=strimzi_users)
     _refuse_conflicts(declared, attempt)
     return _with_each_acl_once(declared)._replace(kafka_users=foreign.users, skipped=foreign.remark)
 
@@ -360,15 +386,15 @@ def _foreign_item(wanted: DeclaredTopic | Rule | Quota, tool: str, position: Val
     if isinstance(wanted, Rule):
         return Item("acls", wanted, tool, position)
     if isinstance(wanted, Quota):
-        _checked(position, ChangeQuota(wanted.subject, wanted.limits))
+        check_entry(position, ChangeQuota(wanted.subject, wanted.limits))
         return Item("quotas", DeclaredQuota(wanted.subject, dict(wanted.limits)), tool, position)
-    _checked(position, CreateTopic(wanted.name))
+    check_entry(position, CreateTopic(wanted.name))
     return Item("topics", wanted, tool, position)
 
 
 def _items(kind: str, section: Value, owner: str, attempt: Attempt) -> Iterator[Item]:
     """Yield what a section declares."""
-    readers: dict[str, Any] = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
+    readers: dict[str, Any] = {"topics": read_topic, "acls": read_rules, "quotas": read_quota, "users": read_user}
     read = readers.get(kind) or declaration(SECTIONS[kind].module, StateFormat).readers[kind]
     for entry in section.each() if kind in KINDS else [section]:
         with attempt():
@@ -377,7 +403,7 @@ def _items(kind: str, section: Value, owner: str, attempt: Attempt) -> Iterator[
 
 def _without_overlaps(items: Sequence[Item]) -> Iterator[Item]:
     """Yield an owner's ACL once if a preset includes it: a producer and a consumer both describe their topic."""
-    of_presets = {(item.owner, item.wanted): item for item in items if item.kind == "acls" and _is_preset(item.entry)}
+    of_presets = {(item.owner, item.wanted): item for item in items if item.kind == "acls" and is_preset(item.entry)}
     return (item for item in items if item.kind != "acls" or of_presets.get((item.owner, item.wanted), item) is item)
 
 
@@ -387,10 +413,6 @@ def _with_each_acl_once(declared: Declared) -> Declared:
         items=tuple(item for item in declared.items if item.kind != "acls" or first[item.wanted] is item),
         repeated_acls=tuple(item for item in declared.of("acls") if first[item.wanted] is not item),
     )
-
-
-def _is_preset(entry: Value) -> bool:
-    return entry.has_field("preset")
 
 
 def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
@@ -404,6 +426,8 @@ def _refuse_conflicts(declared: Declared, attempt: Attempt) -> None:
         first = {item.owner: item for item in (reversed(items) if kind == "acls" else items[:1])}
         claimants = dict.fromkeys(declared.claimants(kind, thing))
         other = next((name for name in claimants if name not in first), None)
+        if declared.is_unmanaged(kind, thing):  # the resource has moved out of a scope
+            other = None
         for item in items:
             with attempt():
                 if (before := first.get(item.owner, items[0])) is not item:
@@ -460,106 +484,6 @@ def _rule_pattern(value: Value) -> RulePattern:
     return RulePattern(**{name: one.text() for name, one in fields.items()})
 
 
-# -- the kinds ---------------------------------------------------------------------------------------------------------
-
-
-def _topics(value: Value) -> list[DeclaredTopic]:
-    fields = value.fields(("name", "partitions", "replication_factor", "configs", "description"), required=("name",))
-    counts = {name: fields[name].whole(1) for name in ("partitions", "replication_factor") if name in fields}
-    configs = None
-    if "configs" in fields:
-        configs = {
-            name: declared_setting(name, entry.value_text(), entry) for name, entry in fields["configs"].pairs().items()
-        }
-    topic = DeclaredTopic(fields["name"].text(), counts.get("partitions"), counts.get("replication_factor"), configs)
-    _checked(value, CreateTopic(topic.name))
-    return [
-        topic._replace(description=" ".join(fields["description"].text().split())) if "description" in fields else topic
-    ]
-
-
-def _rules(value: Value) -> list[Rule]:
-    if _is_preset(value):
-        return preset_rules(value)
-    required = ("principal", "resource_type", "operation")
-    fields = value.fields((*Rule._fields, "name"), required, restricting=("host", "permission"))
-    kind = _word(fields["resource_type"], "resource type")
-    if kind != "cluster" and "resource_name" not in fields:
-        raise value.wrong("resource_name is missing", "set the ACL's resource_name to a name, or to '*' for any name")
-    name = fields["resource_name"].text() if "resource_name" in fields else CLUSTER_NAME
-    pattern = _word(fields["pattern_type"], "pattern type") if "pattern_type" in fields else None
-    if pattern is None:
-        pattern = _literal(fields.get("resource_name", value), kind, name)
-    permission = _word(fields["permission"], "permission") if "permission" in fields else "allow"
-    host = fields["host"].text() if "host" in fields else "*"
-    operations = fields["operation"].each() if fields["operation"].is_list else [fields["operation"]]
-    rules = [
-        Rule(fields["principal"].text(), host, kind, name, pattern, _word(one, "operation"), permission)
-        for one in operations
-    ]
-    for rule in rules:
-        _checked(value, rule)
-    return rules
-
-
-def _literal(value: Value, kind: str, name: str) -> str:
-    try:
-        return pattern_meant([(kind, name)], None)
-    except UsageError as error:
-        raise value.wrong(error.message, error.hint.replace("--pattern prefixed", "pattern_type: prefixed")) from None
-
-
-def _word(value: Value, what: str) -> str:
-    text = value.text()
-    try:
-        return word_from(what, text)
-    except UsageError as error:
-        raise value.wrong(error.message, error.hint) from None
-
-
-def _quotas(value: Value) -> list[DeclaredQuota]:
-    fields = value.fields(("user", "client_id", "ip", "limits"), ("limits",), restricting=("user", "client_id"))
-    named = {"user": "user", "client_id": "client-id", "ip": "ip"}
-    subject = Subject(in_order((kind, _entity_name(fields[name])) for name, kind in named.items() if name in fields))
-    limits: dict[str, float] = {}
-    for key, one in fields["limits"].pairs().items():
-        text = one.text()
-        try:
-            limits[key] = parse_limit(key, text)
-        except UsageError as error:
-            raise one.wrong(error.message, error.hint) from None
-    _checked(value, ChangeQuota(subject, dict(limits)))
-    return [DeclaredQuota(subject, limits)]
-
-
-def _entity_name(value: Value) -> str | None:
-    """None for the default entity. A client that is itself named <default> is written {name: <default>}."""
-    if value.is_mapping:
-        return value.fields(("name",), required=("name",))["name"].text()
-    return None if value.text() == DEFAULT else value.text()
-
-
-def _users(value: Value) -> list[DeclaredUser]:
-    fields = value.fields(DeclaredUser._fields, required=("name",), restricting=("mechanisms",))
-    mechanisms = tuple(one.upper() for one in fields["mechanisms"].texts()) if "mechanisms" in fields else ()
-    if "mechanisms" in fields and not mechanisms:
-        raise fields["mechanisms"].wrong("the list is empty", "name a mechanism, or remove the field")
-    iterations = fields["iterations"].whole(1) if "iterations" in fields else users.DEFAULT_ITERATIONS
-    password = fields["password"].text() if "password" in fields else None
-    user = DeclaredUser(fields["name"].text(), mechanisms, password, iterations if "iterations" in fields else None)
-    for mechanism in mechanisms or MECHANISMS:
-        _checked(value, users.CreateUser(user.name, users.Credential(password or "env:ANY", mechanism, iterations)))
-    return [user]
-
-
-def _checked(value: Value, operation: Any) -> None:
-    """Parse it with the function of its kind; errors get its position in the file."""
-    try:
-        operation.check()
-    except UsageError as error:
-        raise value.wrong(error.message, error.hint) from None
-
-
 # -- files of one kind -------------------------------------------------------------------------------------------------
 
 _OF_A_LISTING: Final = ("cluster_id", "complete", "errors")
@@ -567,12 +491,12 @@ _OF_A_LISTING: Final = ("cluster_id", "complete", "errors")
 
 def read_acls(path: str) -> list[Rule]:
     """The ACLs of a document that `acl export` or `acl list` wrote, or of a state file. Raises UsageError."""
-    return [rule for entry in _entries(path, "acls") for rule in _rules(entry)]
+    return [rule for entry in _entries(path, "acls") for rule in read_rules(entry)]
 
 
 def read_quotas(path: str) -> list[Quota]:
     """The quotas of a document that `quota export` wrote, or of a state file. Raises UsageError."""
-    return [Quota(*declared) for entry in _entries(path, "quotas") for declared in _quotas(entry)]
+    return [Quota(*declared) for entry in _entries(path, "quotas") for declared in read_quota(entry)]
 
 
 def _entries(path: str, kind: str) -> Iterator[Value]:

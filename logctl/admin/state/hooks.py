@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 class AddOperations(Protocol):
     def __call__(
-        self, operations: ServiceOperations, session: Session, declared: Declared, *, delete: bool, needs_secrets: bool
+        self, operations: ServiceOperations, session: Session, declared: Declared, *, needs_secrets: bool
     ) -> None:
         """Add the operations that bring the service to the declared state."""
 

@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.changes.drift import EXISTENCE, OnDrift
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.streams_applications import application_topics
+from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.declarations import identified_cluster
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.restoring.unfinished import topics_with_interim_settings
-from logctl.admin.state.compared import Compared, declaring_drift, resource_of
-from logctl.admin.state.drift_guard import file_sources, read_last_applied
-from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
+from logctl.admin.state.compared import Compared, declaring_drift
+from logctl.admin.state.drift_guard import read_last_applied
+from logctl.admin.state.drift_text import with_chosen_reverts
+from logctl.admin.state.files import KINDS, SECTIONS, Declared, load_state, noun_of, read_acls, read_quotas, resource_of
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.kind_plan import empty_kind_plan
-from logctl.admin.state.owners import with_other_owners
+from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
+from logctl.admin.state.locations import FileLocations
+from logctl.admin.state.owners import Ownership
 from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
@@ -31,7 +34,7 @@ from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
 from logctl.client.description import description_of
-from logctl.common.errors import UsageError
+from logctl.common.errors import LogctlError, UsageError
 
 
 class ImportAclFile(NamedTuple):
@@ -69,6 +72,7 @@ class ImportQuotaFile(NamedTuple):
 
 class ApplyFiles(NamedTuple):
     """Make the cluster what state files declare. `delete`: also delete what lies undeclared in their scopes.
+    `prune`: also remove what the files have dropped.
     `needs_passwords`: those of services and of users to be created must be readable now."""
 
     paths: tuple[str, ...]
@@ -80,6 +84,9 @@ class ApplyFiles(NamedTuple):
     on_drift: str | None = None
     strimzi_users: bool = False
     needs_passwords: bool = True
+    prune: bool = False
+    reverts: tuple[str, ...] = ()
+    taken_over: tuple[str, ...] = ()
 
     def check(self) -> None:
         """The files are read once, by `resolve`: one may be stdin."""
@@ -88,12 +95,16 @@ class ApplyFiles(NamedTuple):
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
         declared = load_state(
-            self.paths, deletes=self.delete, parameters=self.parameters, strimzi_users=self.strimzi_users
+            self.paths,
+            deletes=self.delete,
+            prunes=self.prune,
+            parameters=self.parameters,
+            strimzi_users=self.strimzi_users,
         )
         _require_apis(session, declared)
         reads_journal = may_have_unfinished_work(session, declared.topics)
         moves = factor_changes(session, declared, self.move_limits, may_be_throttled=reads_journal)
-        state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
+        state = ApplyState(declared, service_topics=_undeclared_service_topics(session, declared))
         state = state._replace(moves=moves, set_passwords=self.set_passwords, start_groups=self.start_groups)
         if reads_journal and moves is None:  # a move removes the throttles that earlier moves have left
             state = state._replace(cleanup=leftover_settings(session, declared))
@@ -101,38 +112,74 @@ class ApplyFiles(NamedTuple):
         if declared.topics:
             temporary.restoring = topics_with_interim_settings(identified_cluster(session), session.deadline)
         state = state._replace(temporary=temporary)
-        last = None
-        if self.on_drift or state.wants().topics != () or state.wants().resources:
-            last = read_last_applied(session, file_sources(self.paths, declared.files, self.parameters), self.on_drift)
-        declared = with_other_owners(declared, last, self.on_drift) if last else declared
+        last = ownership = None
+        if self._needs_record(declared):
+            last = read_last_applied(session, self.on_drift, prunes=self.prune or bool(self.taken_over))
+        if last:
+            locations = FileLocations(self.paths, declared.files, self.parameters)
+            ownership = Ownership(declared, last.entries, locations, self.taken_over)
+            asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
+            declared = declared._replace(removals=ownership.removals(asked))
         services = self._services(session, declared)
-        if last and services and self.on_drift == OnDrift.KEEP:
-            services = self._keeping_drift(session, declared, services, last)
-        state = state._replace(declared=declared, services=services, last_applied=last, on_drift=self.on_drift)
+        if last and ownership and services and self.on_drift == OnDrift.KEEP:
+            services = self._keeping_drift(session, declared, services, last, ownership)
+        state = state._replace(declared=declared, services=services, last_applied=last, ownership=ownership)
+        state = state._replace(on_drift=self.on_drift, reverts=self.reverts)
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
 
+    def _needs_record(self, declared: Declared) -> bool:
+        """Whether the applied values are read. Files with only the sections of services need no broker."""
+        kinds = {kind for kind in (*KINDS, *SECTIONS) if declared.concerns(kind)}
+        is_for_services = bool(kinds) and kinds <= SECTIONS.keys()
+        return not is_for_services or bool(self.on_drift or self.prune or self.reverts or self.taken_over)
+
     def _services(self, session: Session, declared: Declared) -> ServiceOperations | None:
-        used = [section.module for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
+        used = {section.module: name for name, section in SECTIONS.items() if declared.concerns(name)}
         if not used:
             return None
         operations = ServiceOperations([], [], empty_kind_plan(), [])
         session.deadline.renew()  # stdin may have taken long
-        for module in dict.fromkeys(used):
-            add = declaration(module, StateFormat).add_operations
-            add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)
+        for module in used:
+            kinds = [name for name, section in SECTIONS.items() if section.module == module]
+            try:
+                add = declaration(module, StateFormat).add_operations
+                add(operations, session, declared, needs_secrets=self.needs_passwords)
+            except LogctlError as error:
+                if any(declared.of(kind) or declared.scoped(kind) for kind in kinds):
+                    raise
+                _report_unread(operations.report, declared, kinds, error)
         session.deadline.renew()
-        for section, name, owner in operations.report.in_scope if self.delete else ():
+        for section, name, owner in operations.report.removed:
             operations.compared.append(Compared(resource_of(section, str(name)), owner, {}, {EXISTENCE: SET}, True))
         return operations
 
     def _keeping_drift(
-        self, session: Session, declared: Declared, operations: ServiceOperations, last: LastApplied
+        self,
+        session: Session,
+        declared: Declared,
+        operations: ServiceOperations,
+        last: LastApplied,
+        ownership: Ownership,
     ) -> ServiceOperations:
         """Return the operations that leave the services' drift. The services validate those operations anew."""
-        if not (drift := [*Comparison(last, operations.compared, {}, deletes=self.delete).drift(with_added=True)]):
+        comparison = Comparison(last, operations.compared, {}, declared.removals, was_applied=ownership.was_applied)
+        drift = with_chosen_reverts(comparison.drift(with_added=True), self.reverts)
+        if not (kept := [difference for difference in drift if not difference.is_chosen]):
             return operations
-        keeping = self._services(session, declaring_drift(declared, drift, operations.compared))
+        keeping = self._services(session, declaring_drift(declared, kept, operations.compared))
         return (keeping or ServiceOperations([], [], empty_kind_plan(), []))._replace(compared=operations.compared)
+
+
+def _report_unread(report: KindPlan, declared: Declared, kinds: Iterable[str], error: LogctlError) -> None:
+    """Report the dropped resources of a service that cannot be read. The files no longer need that service."""
+    for kind in kinds:
+        for name in declared.left_behind(kind):
+            if not declared.is_unmanaged(kind, name):
+                report.still_recorded.add(applied_name(resource_of(kind, name)))
+                report.unverified.append(
+                    f"{noun_of(kind)} {name} is no longer declared, and cannot be removed: {error.message}; "
+                    "to let go of it, name it under `unmanaged`"
+                )
 
 
 def _require_apis(session: Session, declared: Declared) -> None:

@@ -17,7 +17,8 @@ from logctl.admin.rules.conditions import TopicCondition, TopicValues
 from logctl.admin.rules.rules_file import SiteRules, read_rules
 from logctl.admin.state.acl_presets import TooManyAcls
 from logctl.admin.state.declared_topic import DeclaredTopic
-from logctl.admin.state.files import KINDS, Declared, DeclaredQuota, Item, load_state, noun_of
+from logctl.admin.state.entries import DeclaredQuota
+from logctl.admin.state.files import KINDS, Declared, Item, load_state, noun_of
 from logctl.admin.state.lint_listing import LintFinding, LintKind
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.client.admin.configs import OF_A_MOVE

@@ -1,82 +1,279 @@
-"""Records every owner of a resource, so that one owner's --delete can spare the resources of another owner.
+"""Decides from the applied record whose each resource is, and what the files have dropped.
 
-Several owners may declare one ACL, and a topic that moves to another owner stands in two files for a while. The
-resource's one entry of applied values names the first owner, and the others in `other_owners`.
+Theory of operation
+-------------------
+Each owner that declares a resource has one *claim* on the resource, which says from which file (`locations.py`). The
+claims that one command stores share a *group*, which later commands on these files inherit.
+
+A command *renews* the claims of the files that it reads or that were deleted from its folders, if the group is the
+command's own. A group is the command's own if one of its owners is still in these files, or if the files declare at
+least half of its resources, as after the renaming of an owner. Where the files cannot be recognised, the command must
+have the same arguments as before, and a resource and its owner in common with the group.
+
+A resource whose claim is renewed, but which no file declares, is *dropped*. When its last claim is dropped, the
+resource is *left behind*: its record stays until the resource is gone, or `unmanaged` lets go of the resource.
+
+A declaration replaces its owner's earlier claim, and the claims of files and owners that have vanished. If that leaves
+other resources to a file that was not read, their claims get this group as their *heir*, and each plan names them until
+that file is applied again. They are never removed without --take-over.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable, Iterator
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from functools import cached_property
+from shlex import quote
 
-from logctl.admin.acls.rules import Rule
-from logctl.admin.changes.drift import EXISTENCE, OnDrift
-from logctl.admin.changes.snapshot import Resource
-from logctl.admin.journal.applied import Applied, applied_name
+from logctl.admin.changes.drift import EXISTENCE
+from logctl.admin.journal.applied import Applied, Claim, applied_name
 from logctl.admin.journal.shapes import prose
-from logctl.admin.listings.wording import join_names
-from logctl.admin.state.compared import resource_of
-from logctl.admin.state.files import Declared
-from logctl.admin.state.three_way import LastApplied
+from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.state.entries import DeclaredUser
+from logctl.admin.state.files import Declared, Item, items_if_valid, resource_of
+from logctl.admin.state.foreign_topics import STRIMZI
+from logctl.admin.state.locations import FileLocations, digest
+from logctl.admin.state.removals import Removals
+from logctl.common.errors import UsageError
 
 
-def entry_name(rule: object) -> str:
-    """Return the name of an ACL's applied values."""
-    return applied_name(Resource("acl", str(rule)))
+def name_of(item: Item) -> str:
+    """Return the name of an item's applied record."""
+    return applied_name(resource_of(item.kind, str(item.wanted)))
 
 
-def recorded_owners(entry: Applied | None) -> dict[str, str]:
-    """Return the owners whose last apply declared the resource, each with its `Applied.source`."""
-    return {entry.owner: entry.source, **entry.other_owners} if entry and entry.owner and entry.declared else {}
+def _group_of(claim: Claim) -> str:
+    """Return the claim's group. Release 0.7.0 stored none, and has no name for stdin."""
+    return claim.group or (claim.source and f"{claim.source}/{claim.owner}")
 
 
-def with_all_owners(
-    entries: Iterable[Applied],
-    declared: Declared,
-    last: LastApplied,
-    deletable: Iterable[Rule],
-    deleted: Collection[str],
-) -> Iterator[Applied]:
-    """Yield the entries that an apply stores, with all owners of each resource.
+class Ownership:
+    """The claims of the record, as the declared files see them. `taken_over`: owners and files whose claims count as
+    renewed. Raises UsageError for such a name that the record lacks."""
 
-    `deletable`: the existing ACLs, with --delete; an owner then gives up those in its scope that it does not declare,
-    whichever file declared them. `deleted`: the entries that the apply removes."""
-    changed = {entry.name: entry for entry in entries}
-    files: dict[str, dict[str, str]] = {}
-    for item in (*declared.items, *declared.repeated_acls):
-        files.setdefault(applied_name(resource_of(item.kind, str(item.wanted))), {})[item.owner] = item.entry.file
-    applying, sources = {owner.name for owner in declared.owners}, set(last.sources.values())
-    rules, deleted = {entry_name(rule): rule for rule in deletable}, set(deleted)
-    for name, entry in {**last.entries, **changed}.items():
-        old, declaring = last.entries.get(name), files.get(name, {})
-        earlier = recorded_owners(old)
-        if len(earlier | declaring) < 2 or name in deleted:
-            if name in changed:
-                yield entry
-            continue
-        claimants = set(declared.claimants("acls", rules[name]) if name in rules else ())
-        is_acl = name.startswith(entry_name(""))
-        renamed = () if is_acl else {last.sources.get(file) for file in declaring.values()}
-        owners = {
-            owner: source
-            for owner, source in earlier.items()
-            if owner in declaring
-            or not ((source in sources or owner in claimants) if owner in applying else source in renamed)
+    def __init__(
+        self,
+        declared: Declared,
+        entries: Mapping[str, Applied],
+        locations: FileLocations | None = None,
+        taken_over: Sequence[str] = (),
+    ) -> None:
+        self._declared, self._entries, self._locations = declared, entries, locations or FileLocations()
+        self._owners = {owner.name for owner in declared.owners}
+        self._items: dict[str, list[Item]] = {}
+        for item in (*declared.items, *declared.repeated_acls):
+            self._items.setdefault(name_of(item), []).append(item)
+        self._claims = {name: entry.claims() for name, entry in entries.items()}
+        self._names: dict[Claim, list[str]] = {}
+        for name, claims in self._claims.items():
+            for claim in claims:
+                self._names.setdefault(claim, []).append(name)
+        self._replaced_owners = self._mostly_declared()
+        self._renewed = self._renewed_claims()
+        groups = {claim.group for claim in self._renewed} - {""}
+        self._group = min(groups, default="") or digest([sorted(self._owners), sorted(self._items)])
+        self._groups = groups | {self._group}
+        self._adopted = self._claims_named(taken_over)
+        self._renewed |= self._adopted
+
+    @property
+    def was_applied(self) -> bool:
+        """Whether an apply of these files is recorded."""
+        return bool(self._renewed)
+
+    # -- which claims the command renews -------------------------------------------------------------------------------
+
+    def _mostly_declared(self) -> set[tuple[str, str]]:
+        """Return the groups and owners of which the files declare at least half of the resources."""
+        held, taken = Counter[tuple[str, str]](), Counter[tuple[str, str]]()
+        for claim, names in self._names.items():
+            held[_group_of(claim), claim.owner] += sum(bool(self._entries[name].declared) for name in names)
+            taken[_group_of(claim), claim.owner] += sum(name in self._items for name in names)
+        return {key for key, count in taken.items() if count and 2 * count >= held[key]}
+
+    def _is_replaced(self, claim: Claim) -> bool:
+        return (_group_of(claim), claim.owner) in self._replaced_owners
+
+    def _renewed_claims(self) -> set[Claim]:
+        candidates, own_groups = [], set()
+        for claim, names in self._names.items():
+            has_same_owner = claim.owner in self._owners
+            if self._locations.is_read(claim):
+                is_own = has_same_owner or self._is_replaced(claim)
+            elif self._locations.may_be_read(claim):
+                is_own = has_same_owner and any(name in self._items for name in names)
+            else:
+                continue
+            candidates.append(claim)
+            if is_own:
+                own_groups.add(_group_of(claim))
+        return {claim for claim in candidates if _group_of(claim) in own_groups - {""}}
+
+    def _claims_named(self, words: Sequence[str]) -> set[Claim]:
+        found: set[Claim] = set()
+        for word in words:
+            path = os.path.normpath(word).replace(os.sep, "/")
+            named = {claim for claim in self._names if word == claim.owner or f"/{claim.path}".endswith(f"/{path}")}
+            named |= {claim for claim in self._names if claim.path == path}
+            if not named:
+                owners = join_names(sorted({prose(claim.owner) for claim in self._names})) or "none"
+                raise UsageError(
+                    f"--take-over {word}: no apply of such an owner or file is recorded", f"owners: {owners}"
+                )
+            found |= named
+        return found
+
+    def _is_dropped(self, name: str, claim: Claim) -> bool:
+        is_unread_access = claim.owner == STRIMZI and not name.startswith("topic/") and not self._declared.reads_users
+        return claim in self._renewed and name not in self._items and not is_unread_access
+
+    def _has_vanished(self, claim: Claim) -> bool:
+        """Whether the claim's file was renamed or deleted, or its owner was renamed."""
+        is_renamed = bool(claim.source) and self._locations.may_be_read(claim) and self._is_replaced(claim)
+        return claim in self._renewed or is_renamed or self._locations.is_gone(claim)
+
+    def _remaining_claims(self, name: str) -> list[Claim]:
+        """Return the claims of other files that still hold after the apply."""
+        claims = self._claims.get(name, [])
+        if name not in self._items:
+            return [claim for claim in claims if not self._is_dropped(name, claim)]
+        if not (claims and self._entries[name].declared):
+            return []
+        declaring = {item.owner for item in self._items[name]}
+        return [claim for claim in claims if claim.owner not in declaring and not self._has_vanished(claim)]
+
+    # -- what may be removed -------------------------------------------------------------------------------------------
+
+    @cached_property
+    def _left_behind(self) -> dict[str, Claim]:
+        return {
+            name: claims[0]
+            for name, claims in self._claims.items()
+            if claims and name not in self._items and not self._remaining_claims(name)
         }
-        owners |= {owner: last.sources.get(file, "") for owner, file in declaring.items()}
-        new = entry._replace(declared=[], other_owners={}, at="")
-        if first := next(iter(owners if is_acl else declaring or owners), None):
-            file = declaring.get(first, old.file if old and old.owner == first else "")
-            new = new._replace(declared=entry.declared or [EXISTENCE], owner=first, file=prose(os.path.basename(file)))
-            new = new._replace(source=owners.pop(first), other_owners=owners)
-        if not old or new != old._replace(at="") or (name in changed and (new.unconfirmed or name in last.unshared)):
-            yield new
 
+    def removals(self, asked: Removals) -> Removals:
+        """Return the options of the command with what the record says."""
+        return asked._replace(
+            left_behind={name: prose(claim.owner) for name, claim in self._left_behind.items()},
+            earlier_fields={name: fields for name in self._items if (fields := self.earlier_fields(name))},
+            holder=self._holder,
+        )
 
-def with_other_owners(declared: Declared, last: LastApplied, on_drift: str | None) -> Declared:
-    """Return the declarations with the resources that other owners last applied. That record can be outdated or forged,
-    so --delete names such resources, and deletes them with --on-drift revert."""
-    applying = {owner.name for owner in declared.owners}
-    others = {name: recorded_owners(entry).keys() - applying for name, entry in last.entries.items()}
-    names = {name: join_names(sorted(map(prose, owners))) for name, owners in others.items() if owners}
-    return declared._replace(other_owners=names, spares_others=on_drift != OnDrift.REVERT)
+    def earlier_fields(self, name: str) -> frozenset[str]:
+        """Return the settings, limits and mechanisms that these files or their owners have declared for a resource."""
+        entry, wanted = self._entries.get(name), self._items[name][0].wanted
+        if entry is None or not self._claims[name] or (isinstance(wanted, DeclaredUser) and not wanted.mechanisms):
+            return frozenset()
+        if self._claims[name][0] in self._remaining_claims(name):  # another owner has declared these fields
+            return frozenset()
+        return frozenset((*entry.declared, *entry.dropped))
+
+    def _holder(self, name: str) -> str:
+        """Return which other file declares a resource that these files do not, as a clause; else ''."""
+        entry, claims = self._entries.get(name), self._claims.get(name, [])
+        others = self._remaining_claims(name) if entry and entry.declared else []
+        if owners := {prose(claim.owner) for claim in others if self._is_foreign(claim)}:
+            return f"the last apply of owner {join_names(sorted(owners))} declared"
+        if claims and (where := self._declared_nearby.get(name)):
+            return f"{where} declares"
+        return ""
+
+    def _is_foreign(self, claim: Claim) -> bool:
+        return claim.owner not in self._owners or self._locations.is_in_other_repository(claim)
+
+    @cached_property
+    def _declared_nearby(self) -> dict[str, str]:
+        """Return the positions of the declarations in the recorded files of this tree and in the files beside those
+        that are read, because an entry may have moved to a file whose apply comes later. A file that mostly declares
+        the same resources as these files is an earlier version, or is meant for another cluster."""
+        recorded = {self._locations.local_file(claim) for claim in self._names if claim not in self._renewed}
+        renewed = set(map(self._locations.local_file, self._renewed))
+        found: dict[str, str] = {}
+        for file in sorted({*filter(None, recorded), *self._locations.unread_siblings()} - renewed):
+            items = items_if_valid(str(file), self._declared.parameters) if file.is_file() else []
+            positions = {name_of(item): item.where for item in items}
+            others = positions.keys() - self._left_behind.keys()
+            if 2 * len(others & self._items.keys()) <= len(others):
+                found |= positions
+        return found
+
+    # -- the claims of files that are not read -------------------------------------------------------------------------
+
+    @cached_property
+    def _inherited(self) -> set[Claim]:
+        """Return the claims of the unread files whose other claims the apply replaces."""
+        replaced = {
+            claim
+            for name in self._items
+            for claim in self._claims.get(name, ())
+            if claim not in self._renewed and claim not in self._remaining_claims(name) and self._entries[name].declared
+        }
+        return {claim for claim in replaced if claim.source}
+
+    def doubts(self) -> Iterator[str]:
+        """Yield a warning for each unread file whose resources these files may have left behind."""
+        by_file: dict[tuple[str, str], list[str]] = {}
+        for claim, names in self._names.items():
+            if claim not in self._renewed and self._may_be_superseded(claim):
+                rest = by_file.setdefault((claim.owner, claim.path), [])
+                rest += (name for name in names if name not in self._items and len(self._claims[name]) == 1)
+        for (owner, path), names in sorted(by_file.items()):
+            if names:
+                resources = join_names(sorted(prose(name.replace("/", " ", 1)) for name in names))
+                yield (
+                    f"owner {prose(owner)} applied {counted(len(names), 'resource')} that these files do not declare, "
+                    f"from {prose(path) or 'another file'}: {resources}; if that file is no longer in use, add "
+                    f"--take-over {quote(prose(path or owner))} once, and --prune to remove the resources"
+                )
+
+    def _may_be_superseded(self, claim: Claim) -> bool:
+        if claim in self._inherited or claim.heir in self._groups:
+            return True
+        has_same_arguments = self._locations.may_be_read(claim) and bool(claim.source or not self._items)
+        return claim.owner in self._owners and (has_same_arguments or self._locations.is_gone(claim))
+
+    # -- the record after the apply ------------------------------------------------------------------------------------
+
+    @property
+    def declared_names(self) -> Collection[str]:
+        return self._items.keys()
+
+    def left_behind(self) -> Collection[str]:
+        return self._left_behind.keys()
+
+    def with_claims(self, changed: Mapping[str, Applied], is_given_up: Callable[[str], bool]) -> Iterator[Applied]:
+        """Yield each entry with its claims after the apply. `changed` has the new values. `is_given_up`: whether the
+        owners end their claims on a resource that they share, whichever of their files declared the resource."""
+        for name, entry in {**self._entries, **changed}.items():
+            claims = [self._with_heir(claim) for claim in self._remaining_claims(name)]
+            if (items := self._items.get(name)) and name not in changed:  # its restore is unfinished, or it is skipped
+                yield entry
+            elif items:
+                own = [self._locations.claim(item.owner, item.entry.file)._replace(group=self._group) for item in items]
+                yield self._with_first_claim(entry, own, claims, items[0])
+            elif claim := self._left_behind.get(name):
+                dropped = sorted({*entry.declared, *entry.dropped} - {EXISTENCE})
+                yield entry._replace(declared=[], dropped=dropped, description="").with_claims([self._kept(claim)])
+            else:
+                foreign = [claim for claim in claims if claim.owner not in self._owners]
+                yield entry.with_claims(foreign if foreign and is_given_up(name) else claims)
+
+    def _with_first_claim(self, entry: Applied, own: list[Claim], others: list[Claim], item: Item) -> Applied:
+        """The first claim names the owner. An ACL's owners keep their order, so that a repetition stores nothing."""
+        claims = [*own, *others]
+        if item.kind == "acls":
+            earlier = [claim.owner for claim in self._claims.get(entry.name, ())]
+            claims.sort(key=lambda claim: earlier.index(claim.owner) if claim.owner in earlier else len(earlier))
+        return entry.with_claims(claims)
+
+    def _with_heir(self, claim: Claim) -> Claim:
+        return claim._replace(heir=self._group) if claim in self._inherited else claim
+
+    def _kept(self, claim: Claim) -> Claim:
+        """Return a dropped claim as later commands on these files renew it."""
+        if claim in self._adopted or not self._locations.is_read(claim):
+            owner = claim.owner if claim.owner in self._owners else self._declared.owners[0].name
+            claim = self._locations.claim(owner, self._declared.files[0] if self._declared.files else "")
+        return claim._replace(group=self._group, heir="")

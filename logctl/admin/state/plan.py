@@ -6,9 +6,9 @@ Each kind is compared by a function of its own, which returns a `KindPlan`: the 
 what is declared, the plans that take away what is not, sentences about what was found undeclared, and refusals: what
 cannot be brought about this way at all. Nothing is planned when anything is refused.
 
-Taking away happens with `delete` alone, and only of what lies in the scope of exactly one owner. Without it, undeclared
-things are reported as a warning. Inside a declared topic, quota or user, settings, limits and mechanisms that are not
-declared count as undeclared things too. Internal topics are ignored, and so are the undeclared topics of
+--prune takes away what the files once declared (`owners.py`), and --delete what lies in the scope of exactly one owner.
+What stays undeclared is reported as a warning. The same holds for the settings, limits and mechanisms of a declared
+topic, quota or user. Internal topics are ignored, and so are the undeclared topics of
 services and of Kafka Streams applications, unless a scope has their names.
 
 Order: users, topics, settings, ACLs, quotas, the services' sections and replica moves come first; then all removals, in
@@ -18,7 +18,7 @@ a topic are set and removed in one request.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.acls import acls
@@ -27,15 +27,17 @@ from logctl.admin.changes.drift import Difference, OnDrift
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
-from logctl.admin.journal.applied import applied_name
+from logctl.admin.journal.applied import Applied, applied_name
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
-from logctl.admin.state.access_plans import declared_rules, plan_acls, plan_quotas, plan_users
-from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, resource_of, undeclared_resources
-from logctl.admin.state.files import Declared
+from logctl.admin.state.access_plans import declared_rules, needs_new_password, plan_acls, plan_quotas, plan_users
+from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, undeclared_resources
+from logctl.admin.state.drift_text import unused_reverts, with_chosen_reverts
+from logctl.admin.state.entries import DeclaredUser
+from logctl.admin.state.files import SECTIONS, Declared, resource_of
 from logctl.admin.state.foreign_topics import skipped_user_losses
 from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan
-from logctl.admin.state.owners import with_all_owners
+from logctl.admin.state.owners import Ownership
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
@@ -46,6 +48,7 @@ from logctl.client.admin.configs import OF_A_MOVE
 from logctl.common.errors import OperationFailed
 
 _MATCHES: Final = "the cluster already matches the state files"
+_OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
 _PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
 
 
@@ -64,11 +67,11 @@ class ServiceOperations(NamedTuple):
         _refuse(self.report.refused)
         given = [operation.plan(snapshot) for operation in self.given]
         taken = [operation.plan(snapshot) for operation in reversed(self.taken)]
-        return self.report._replace(given=given, taken=taken, in_scope=[])
+        return self.report._replace(given=given, taken=taken)
 
 
 class ApplyState(NamedTuple):
-    """Make the cluster what the files declare. `delete`: also take away what lies in their scopes undeclared.
+    """Make the cluster what the files declare.
 
     `has_password` (user, place) raises UsageError when the password of a user to be created cannot be read: better
     before the first step than in the middle. `service_topics` are in a scope only by their exact names.
@@ -76,7 +79,6 @@ class ApplyState(NamedTuple):
     """
 
     declared: Declared
-    delete: bool = False
     has_password: Callable[[str, str], None] = lambda user, place: None
     services: ServiceOperations | None = None
     service_topics: Mapping[str, ServiceTopic] = {}
@@ -86,20 +88,23 @@ class ApplyState(NamedTuple):
     temporary: TemporarySettings = TemporarySettings()
     start_groups: str = "empty"
     last_applied: LastApplied | None = None
+    ownership: Ownership | None = None
     on_drift: str | None = None
+    reverts: Sequence[str] = ()
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
 
     def wants(self) -> SnapshotRequest:
-        topics: tuple[str, ...] | None = tuple(item.wanted.name for item in declared_topics(self.declared))
+        names = [item.wanted.name for item in declared_topics(self.declared)]
+        topics: tuple[str, ...] | None = (*names, *self.declared.left_behind("topics"))
         resources: list[Resource] = []
         if self.declared.scoped("topics"):
             topics = None
         if any(item.wanted.configs for item in declared_topics(self.declared)):
             resources.append(OF_TOPICS)
         for kind, every in (("acls", acls.EVERY), ("quotas", quotas.EVERY), ("users", users.EVERY)):
-            if self.declared.of(kind) or self.declared.scoped(kind):
+            if self.declared.concerns(kind):
                 resources.append(every)
         resources += acls.range_resources(declared_rules(self.declared))
         if self.declared.of("users"):
@@ -112,42 +117,72 @@ class ApplyState(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         self._refuse_unseen(snapshot)
         parts = self._parts(snapshot)
-        if self.last_applied is None:
+        if self.last_applied is None or self.ownership is None:
             return self._merged(parts, snapshot)
-        resources = [*compared_resources(self.declared, snapshot, self.temporary)]
-        resources += self.services.compared if self.services else ()
-        if self.delete:
-            resources += undeclared_resources(
-                (entry for part in parts for entry in part.in_scope), snapshot, self.temporary
-            )
-        comparison = Comparison(self.last_applied, resources, snapshot.types, deletes=self.delete)
+        resources = self._compared(parts, snapshot)
+        removals, was_applied = self.declared.removals, self.ownership.was_applied
+        comparison = Comparison(self.last_applied, resources, snapshot.types, removals, was_applied=was_applied)
         keeps = self.on_drift == OnDrift.KEEP
-        drift = tuple(comparison.drift(with_added=keeps))
-        state = self._keeping(drift, resources) if keeps and drift else self
-        plan = state._merged(parts if state is self else state._parts(snapshot), snapshot)
-        if state is not self and not plan.steps:
-            plan = plan._replace(notes=("the cluster differs from the state files only by drift, which is kept",))
-        owners = {owner.name for owner in self.declared.owners}
-        declared = {resource_of(item.kind, str(item.wanted)) for item in self.declared.items}
-        entries = [
-            *comparison.new_entries(keeps=keeps),
-            *comparison.retired_entries({*map(applied_name, declared)}, owners),
-        ]
-        deleted = {compared.resource for compared in resources if not compared.item} - state.declared.kept
-        forgotten = sorted(self.last_applied.entries.keys() & map(applied_name, deleted))
-        deletable = acls.rules_seen(snapshot) if self.delete else ()
-        entries = [*with_all_owners(entries, self.declared, self.last_applied, deletable, forgotten)]
+        drift = with_chosen_reverts(comparison.drift(with_added=keeps), self.reverts)
+        kept = [difference for difference in drift if keeps and not difference.is_chosen]
+        if kept:
+            state = self._keeping(kept, resources)
+            parts = state._parts(snapshot)
+            plan = state._merged(parts, snapshot)
+            note = "the cluster differs from the state files only by drift, which is kept"
+            plan = plan._replace(notes=tuple(note if text == _MATCHES else text for text in plan.notes))
+        else:
+            plan = self._merged(parts, snapshot)
+        values = comparison.new_entries({(difference.resource, difference.field) for difference in kept})
+        entries, forgotten = self._record(self.last_applied, self.ownership, values, parts, snapshot)
         files, edits = plan.state_files or StateFiles(), tuple(comparison.edits())
         files = files._replace(
             applied=[entry._asdict() for entry in entries],
             forgotten=forgotten,
             on_drift=self.on_drift,
+            chosen_reverts=sorted({applied_name(difference.resource) for difference in drift if difference.is_chosen}),
             drift=drift,
             edits=edits,
-            declared=declared,
-            consequences=(*self._first_apply(edits, comparison.known_owners), *files.consequences),
+            declared={resource_of(item.kind, str(item.wanted)) for item in self.declared.items},
+            consequences=(*self._first_apply(edits, self.last_applied), *files.consequences),
         )
-        return plan._replace(state_files=files)
+        return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
+
+    def _compared(self, parts: Sequence[KindPlan], snapshot: Snapshot) -> list[Compared]:
+        """Return the declared resources, and the undeclared resources that the parts remove."""
+        logins, resources = users.users_seen(snapshot), []
+        for compared in compared_resources(self.declared, snapshot, self.temporary):
+            wanted = compared.item and compared.item.wanted
+            if isinstance(wanted, DeclaredUser) and wanted.password is not None:
+                is_replaced = needs_new_password(wanted, logins.get(wanted.name), self.set_passwords)
+                compared = compared._replace(replaces_password=is_replaced)
+            resources.append(compared)
+        removed = (entry for part in parts for entry in part.removed if entry[0] not in SECTIONS)
+        of_services = self.services.compared if self.services else ()
+        return [*resources, *of_services, *undeclared_resources(removed, snapshot, self.temporary)]
+
+    def _record(
+        self,
+        last: LastApplied,
+        ownership: Ownership,
+        values: Iterable[Applied],
+        parts: Sequence[KindPlan],
+        snapshot: Snapshot,
+    ) -> tuple[list[Applied], list[str]]:
+        """Return the entries that the apply changes, and the names of those that it removes at its end."""
+        removed = {applied_name(resource_of(kind, str(thing))) for part in parts for kind, thing, _ in part.removed}
+        existing = {name for part in parts for name in part.still_recorded}
+        unseen = {f"{kind}/{name}" for name in snapshot.failures for kind in ("topic", "user")}
+        gone = set(ownership.left_behind()) - existing - unseen
+        shared = {name for part in parts for name in part.of_others if self.declared.removals.deletes}
+        entries = []
+        for entry in ownership.with_claims({entry.name: entry for entry in values}, shared.__contains__):
+            old = last.entries.get(entry.name)
+            is_own = entry.name in ownership.declared_names
+            if entry != old or (is_own and (entry.unconfirmed or entry.name in last.unshared)):
+                entries.append(entry._replace(at=""))
+        forgotten = (removed | gone) & last.entries.keys()
+        return [entry for entry in entries if entry.name not in gone], sorted(forgotten)
 
     def _keeping(self, drift: Sequence[Difference], resources: Sequence[Compared]) -> ApplyState:
         """Return the operation for files that declare the drift."""
@@ -158,14 +193,13 @@ class ApplyState(NamedTuple):
             declared=declared, moves=self.moves._replace(factors=factors) if self.moves and factors else None
         )
 
-    def _first_apply(self, edits: Sequence[Difference], known_owners: set[str]) -> tuple[Consequence, ...]:
+    def _first_apply(self, edits: Sequence[Difference], last: LastApplied) -> tuple[Consequence, ...]:
         """Warn if the operator relies on applied values that are not there, as in a job without a shared journal."""
-        new_owners = {edit.owner for edit in edits if edit.present is not None} - known_owners
-        if not (new_owners and self.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)):
+        replacing = (edit.resource for edit in edits if edit.present is not None)
+        unrecorded = sorted({str(resource) for resource in replacing if applied_name(resource) not in last.entries})
+        if not (unrecorded and self.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)):
             return ()
-        message = (
-            f"no earlier apply of owner {join_names(sorted(new_owners))} is recorded, so each difference is an edit"
-        )
+        message = f"no earlier apply of {join_names(unrecorded)} is recorded, so each difference there is an edit"
         return (warning("first-apply", message, "check that the plan replaces no hotfix"),)
 
     def _parts(self, snapshot: Snapshot) -> list[KindPlan]:
@@ -175,7 +209,7 @@ class ApplyState(NamedTuple):
             plan_users(declared, snapshot, self.set_passwords),
             plan_topics(self, snapshot),
             empty_kind_plan()._replace(given=[self.cleanup]),
-            plan_acls(self, snapshot),
+            plan_acls(declared, snapshot),
             plan_quotas(declared, snapshot),
             *of_services,
         ]
@@ -188,32 +222,41 @@ class ApplyState(NamedTuple):
         plans = [plan for part in parts for plan in part.given]
         if self.moves is not None:
             plans = self.moves.inserted_into(plans)
-        plans += [plan for part in reversed(parts) for plan in part.taken] if self.delete else []
+        plans += [plan for part in reversed(parts) for plan in part.taken]
         return self._whole(plans, parts, snapshot)
 
     def _refuse_unseen(self, snapshot: Snapshot) -> None:
         """Declared or possibly undeclared things that the cluster did not report: their state is not guessed."""
         declared = {str(item.wanted) for item in self.declared.items}
+        if self.declared.removals.prunes:
+            declared.update(self.declared.left_behind("topics"), self.declared.left_behind("users"))
         for name, failure in snapshot.failures.items():
             if name in declared or any(self.declared.claimants(kind, name) for kind in ("topics", "users")):
                 raise failure
 
     def _whole(self, plans: list[Plan], parts: list[KindPlan], snapshot: Snapshot) -> Plan:
-        undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
+        removals = self.declared.removals
+        strays = [sentence for part in parts for sentence in part.strays]
+        left_behind = [sentence for part in parts for sentence in part.left_behind]
         unverified = [sentence for part in parts for sentence in part.unverified]
-        unverified += _uncompared_settings(self.declared, snapshot) if self.delete else ()
-        of_others = [thing for part in parts for thing in part.of_others if self.delete]
-        spared = of_others if self.declared.spares_others else []
-        unverified += (f"--delete keeps {thing}; narrow the scope, or add --on-drift revert" for thing in spared)
+        unverified += self.ownership.doubts() if self.ownership else ()
+        of_others = [thing for part in parts for thing in part.of_others.values()] if removals.deletes else []
+        if removals.deletes:
+            unverified += _uncompared_settings(self.declared, snapshot)
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
         whole = merge_plans(title, plans)
-        note = _unchanged_note(undeclared, unverified)
-        leftovers = [f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared]
-        remarks = [warning("undeclared", sentence)._replace(urgency=Urgency.LAST) for sentence in leftovers]
-        remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others if not spared)
+        leftovers = [f"{thing} is not declared in the state files; --delete would delete it" for thing in strays]
+        dropped = [f"{thing} is no longer declared, and stays; --prune removes it" for thing in left_behind]
+        remarks = [warning("left-behind", sentence)._replace(urgency=Urgency.LAST) for sentence in dropped]
+        remarks += (warning("undeclared", sentence)._replace(urgency=Urgency.LAST) for sentence in leftovers)
+        if removals.overrules_others:
+            remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others)
+        else:
+            unverified += (f"--delete keeps {thing}; {_OTHER_OWNER_ADVICE}" for thing in of_others)
+        note = _unchanged_note(strays, left_behind, unverified)
         if names := join_names(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
-            if whole.steps or undeclared or unverified:
+            if whole.steps or note != _MATCHES or self.declared.kept:
                 unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
                 remarks.append(Consequence("passwords-not-compared", Severity.NOTE, unverified[0]))
             else:
@@ -228,6 +271,7 @@ class ApplyState(NamedTuple):
                 *(warning for part in parts for warning in part.warnings),
                 *unverified,
                 *whole.warnings,
+                *dropped,
                 *leftovers,
             ),
             state_files=StateFiles(drift=(), consequences=tuple(remarks)),
@@ -245,11 +289,14 @@ def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str
         )
 
 
-def _unchanged_note(undeclared: Sequence[str], unverified: Sequence[str]) -> str:
+def _unchanged_note(strays: Sequence[str], left_behind: Sequence[str], unverified: Sequence[str]) -> str:
     """Return the note of a plan without steps, which claims a match only if nothing was left out."""
     remarks = []
-    if undeclared:
-        remarks.append(f"the cluster has {counted(len(undeclared), 'undeclared item')}, which only --delete removes")
+    if left_behind:
+        remarks.append(f"the files have left {counted(len(left_behind), 'item')} behind, which --prune removes")
+        remarks.append("to let go of a resource without removing it, name it under `unmanaged`")
+    if strays:
+        remarks.append(f"the cluster has {counted(len(strays), 'undeclared item')}, which only --delete removes")
     if unverified:
         remarks.append("the declarations hold, apart from what was left out")
     return "; ".join(remarks) or _MATCHES

@@ -3,8 +3,10 @@
 Theory of operation
 -------------------
 A field whose present value differs from the file is an *edit* if the cluster still has the last applied value, and
-otherwise *drift*, whichever tool made it and whether or not the file has changed too. A field without a last applied
-value takes its present value for that, so a first apply sees only edits.
+otherwise *drift*, whichever tool made it and whether or not the file has changed too.
+
+The first apply of a resource records all of its settings, declared or not, so it sees only edits. From then on, a
+setting that the record lacks was not set. A resource that no apply has recorded and no file declares is drift.
 
 An apply stores its values before its first step, with the values that it replaces as `unconfirmed`. After a kill, both
 count as applied. A successful apply drops the unconfirmed values.
@@ -12,7 +14,6 @@ count as applied. A successful apply drops the unconfirmed values.
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -20,68 +21,77 @@ from typing import NamedTuple
 import yaml
 
 from logctl.admin.changes.config_values import Types
-from logctl.admin.changes.drift import EXISTENCE, Author, Difference
+from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Author, Difference
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied, Values, applied_name
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
 from logctl.admin.state.compared import Compared
-from logctl.admin.team.field_values import OPTIONAL, is_same, stored_value
+from logctl.admin.state.removals import Removals
+from logctl.admin.team.field_values import OPTIONAL, SET, is_same, stored_value
 
 
 class LastApplied(NamedTuple):
-    """What earlier applies have left. `sources` has the `Applied.source` of each file that is applied now."""
+    """What earlier applies have left."""
 
     entries: Mapping[str, Applied] = {}
-    sources: Mapping[str, str] = {}
     authors: Callable[[Collection[Resource]], Authors] | None = None
     unshared: Collection[str] = ()
     """The entries that only this machine has, although the cluster is shared."""
 
 
 class Comparison:
-    """The drift of these resources. `deletes`: the apply also removes what the files do not declare."""
+    """The drift of the declared resources, and of the undeclared resources that the apply would remove. `was_applied`:
+    an apply of these files is recorded."""
 
-    def __init__(self, last: LastApplied, resources: Sequence[Compared], types: Types, *, deletes: bool) -> None:
-        self._last, self._resources, self._types, self._deletes = last, resources, types, deletes
+    def __init__(
+        self, last: LastApplied, resources: Sequence[Compared], types: Types, removals: Removals, *, was_applied: bool
+    ) -> None:
+        self._last, self._resources, self._types, self._removals = last, resources, types, removals
+        self._was_applied = was_applied
         self._authors = last.authors and last.authors({compared.resource for compared in resources})
-        self._applies = {(entry.owner, entry.source) for entry in last.entries.values()}
-        self.known_owners = {owner for owner, _ in self._applies}
-        self._drift = {
-            compared.resource: drift
-            for compared in resources
-            if (
-                drift := {
-                    entry.field: entry for entry in self._differences(compared) if self._is_drift(compared, entry)
-                }
-            )
-        }
+        self._drift: dict[Resource, dict[str, Difference]] = {}
+        for compared in resources:
+            for difference in self._differences(compared):
+                if self._is_drift(compared, difference):
+                    self._drift.setdefault(compared.resource, {})[difference.field] = difference
 
     def drift(self, *, with_added: bool = False) -> Iterator[Difference]:
-        """Yield the drift that the apply would revert, with the authors that the journal has. `with_added`: also
-        the added fields, which only --delete would remove."""
+        """Yield the drift that the apply would revert, with the authors that the journal has. `with_added`: also the
+        fields that were added to a complete declaration, and that the apply leaves."""
         for compared in self._resources:
-            for entry in self._drift.get(compared.resource, {}).values():
-                if entry.declared is not None or self._deletes or with_added:
-                    entry = entry._replace(is_edited=self._is_edited(compared, entry))
-                    record = self._author(entry)
-                    if record and not record.is_of_state_files:
-                        entry = entry._replace(author=Author(record.plan_id, record.by, record.at, record.login))
-                    yield (
-                        entry._replace(declaration=_flow_yaml(compared.entry))
-                        if compared.entry
-                        else compared.shown(entry)
-                    )
+            for difference in self._drift.get(compared.resource, {}).values():
+                stays = self._stays(compared, difference)
+                if stays and not (with_added and compared.is_complete):
+                    continue
+                difference = difference._replace(is_edited=self._is_edited(compared, difference), needs_delete=stays)
+                difference = _with_author(difference, self._author(difference))
+                if compared.entry:
+                    yield difference._replace(declaration=_flow_yaml(compared.entry))
+                else:
+                    yield compared.shown(difference)
+            if compared.replaces_password and compared.item and self._authors:
+                difference = Difference(compared.resource, PASSWORD, None, SET, compared.owner, compared.item.where)
+                difference = _with_author(difference, self._authors.of_password(compared.resource))
+                if difference.author:
+                    yield difference
 
     def edits(self) -> Iterator[Difference]:
         """Yield the other differences that the apply removes."""
         for compared in self._resources:
             drift = self._drift.get(compared.resource, {})
             edits = {entry.field: entry for entry in self._differences(compared) if entry.field not in drift}
-            for entry in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
-                if entry.declared is not None or self._deletes:
-                    yield compared.shown(entry)
+            for edit in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
+                if not self._stays(compared, edit):
+                    yield compared.shown(edit)
+
+    def _stays(self, compared: Compared, difference: Difference) -> bool:
+        """Whether the apply leaves the present value alone, even where drift is reverted."""
+        if difference.declared is not None or compared.item is None:
+            return False
+        name = applied_name(compared.resource)
+        return not self._removals.removes_field(name, difference.field, is_complete=compared.is_complete)
 
     def _is_edited(self, compared: Compared, difference: Difference) -> bool:
         entry, field = self._entry(compared), difference.field
@@ -98,88 +108,90 @@ class Comparison:
 
     def _differences(self, compared: Compared) -> Iterator[Difference]:
         """Yield the differing fields. Of a resource that is missing, or that no file ever had, only the existence."""
-        resource, owner, declared, present, is_complete, item, *_ = compared
-        fields: Iterable[str] = {**declared, **{name: None for name in present if is_complete and name not in OPTIONAL}}
+        declared, present = compared.declared, compared.present
         is_missing = EXISTENCE in declared and not present
-        if is_missing or (EXISTENCE in present and not declared and not self._entry(compared)):
-            fields = [EXISTENCE]
+        is_stray = EXISTENCE in present and not declared and not self._entry(compared)
+        fields: Iterable[str] = [EXISTENCE]
+        if not (is_missing or is_stray):
+            fields = dict.fromkeys((*declared, *(field for field in present if field not in OPTIONAL)))
+        where = compared.item.where if compared.item else ""
         for field in fields:
             if not is_same(field, present.get(field), declared.get(field), self._types):
                 yield Difference(
-                    resource, field, present.get(field), declared.get(field), owner, item.where if item else ""
+                    compared.resource, field, present.get(field), declared.get(field), compared.owner, where
                 )
 
     def _is_drift(self, compared: Compared, difference: Difference) -> bool:
         entry, field = self._entry(compared), difference.field
         if entry is None or not _has_field(entry, field):
-            return not (entry and entry.owner) and self._is_unrecorded_drift(compared, difference)
+            return self._is_unrecorded_drift(compared, difference, entry)
         present = stored_value(field, difference.present)
         if is_same(field, present, entry.values.get(field), self._types):
             return False
         is_unconfirmed = field in entry.unconfirmed and is_same(field, present, entry.unconfirmed[field], self._types)
-        if difference.declared is None and not self._deletes:
+        if self._stays(compared, difference):
             return not is_unconfirmed  # the apply leaves the field alone, so the journal need not be read
         record = self._author(difference)
-        if record and record.at > entry.at and not (record.is_of_state_files and record.release):
-            return not record.is_of_state_files  # an apply by release 0.6.0 stores no values
-        return not is_unconfirmed
-
-    def _is_unrecorded_drift(self, compared: Compared, difference: Difference) -> bool:
-        """Decide about a resource that no apply has recorded."""
-        is_known = compared.owner in self.known_owners
-        if is_known and not compared.declared:
+        if record is None or record.at <= entry.at:
+            return not is_unconfirmed
+        if not record.is_of_state_files:
             return True
-        is_new_topic = compared.resource.kind == "topic" and not compared.present
-        if is_known and (
-            is_new_topic or not compared.item or (compared.owner, self._source(compared)) in self._applies
-        ):
+        stores_values = bool(record.release)  # an apply by release 0.6.0 does not
+        return stores_values and not is_unconfirmed
+
+    def _is_unrecorded_drift(self, compared: Compared, difference: Difference, entry: Applied | None) -> bool:
+        """Decide about a field that no apply has recorded. Its first declaration is an edit, unless release 0.6.0 would
+        protect the present value."""
+        if not compared.declared:
+            return True
+        if (entry and entry.owner) or self._was_applied or not self._authors:
             return False
-        return bool(self._authors and self._authors.is_earlier_hotfix(difference))
+        is_unmanaged = difference.declared is None and not compared.is_complete
+        return not is_unmanaged and self._authors.is_earlier_hotfix(difference)
 
-    def _source(self, compared: Compared) -> str:
-        return self._last.sources.get(compared.item.entry.file, "") if compared.item else ""
-
-    def new_entries(self, *, keeps: bool) -> Iterator[Applied]:
-        """Yield the entries of the declared resources that the apply changes. `keeps`: the drift stays."""
+    def new_entries(self, kept: Collection[tuple[Resource, str]]) -> Iterator[Applied]:
+        """Yield the values of each declared resource after the apply. `kept`: the drift that stays."""
         for compared in self._resources:
             if item := compared.item:
                 name = applied_name(compared.resource)
                 old = self._entry(compared) or Applied(name)
-                values, unconfirmed = self._values_after(compared, old, keeps)
-                file, description = os.path.basename(item.entry.file), getattr(item.wanted, "description", "")
-                new = Applied(
-                    name, values, compared.is_complete, unconfirmed, sorted(compared.declared), compared.owner
+                values, unconfirmed = self._values_after(compared, old, kept)
+                earlier = self._removals.earlier_fields.get(name, ())
+                undeclared = (field for field in compared.present if field not in (*compared.declared, *OPTIONAL))
+                yield old._replace(
+                    values=values,
+                    is_complete=compared.is_complete,
+                    unconfirmed=unconfirmed,
+                    declared=sorted(compared.declared),
+                    dropped=sorted(field for field in undeclared if field in earlier),
+                    description=prose(getattr(item.wanted, "description", "")),
                 )
-                new = new._replace(file=prose(file), description=prose(description), source=self._source(compared))
-                if new != old._replace(at="") or unconfirmed or name in self._last.unshared:
-                    yield new
 
-    def _values_after(self, compared: Compared, old: Applied, keeps: bool) -> tuple[Values, Values]:
+    def _values_after(
+        self, compared: Compared, old: Applied, kept: Collection[tuple[Resource, str]]
+    ) -> tuple[Values, Values]:
         """Return the applied values after the apply, and those that the apply replaces."""
         drift = self._drift.get(compared.resource, {})
-        wanted = {field: stored_value(field, value) for field, value in compared.declared.items()}
-        if keeps and EXISTENCE in drift:
-            return old.values or wanted, {}
-        unmanaged = {field: value for field, value in old.values.items() if not (old.is_complete or field in OPTIONAL)}
-        values, unconfirmed = {**({} if compared.is_complete else unmanaged), **wanted}, {}
-        for _, field, present, declared, *_ in self._differences(compared):
-            stays = declared is None and not self._deletes
-            if field not in drift and stays:
-                values[field] = stored_value(field, present)
-            elif field not in drift:
-                unconfirmed[field] = stored_value(field, present)
-            elif (keeps or stays) and _has_field(old, field):
-                values[field] = old.values.get(field)
+        values = {field: stored_value(field, value) for field, value in compared.declared.items()}
+        if (compared.resource, EXISTENCE) in kept:
+            return old.values or values, {}
+        unconfirmed = {}
+        for difference in self._differences(compared):
+            field, present = difference.field, stored_value(difference.field, difference.present)
+            if field in drift:
+                if self._stays(compared, difference) or (compared.resource, field) in kept:
+                    values[field] = old.values.get(field) if _has_field(old, field) else values.get(field)
+            elif self._stays(compared, difference):
+                values[field] = present
+            else:
+                unconfirmed[field] = present
         return {field: value for field, value in values.items() if value is not None}, unconfirmed
 
-    def retired_entries(self, declared: Collection[str], owners: Collection[str]) -> Iterator[Applied]:
-        """Yield the entries of the resources that have left these files. Their values stay, for a later --delete."""
-        sources = set(self._last.sources.values()) - {""}
-        deleted = {applied_name(compared.resource) for compared in self._resources if not compared.item}
-        for name, entry in self._last.entries.items():
-            has_left = name in deleted or (entry.source in sources and entry.owner in owners and name not in declared)
-            if has_left and entry.declared:
-                yield entry._replace(declared=[], description="")
+
+def _with_author(difference: Difference, record: JournalledPlan | None) -> Difference:
+    if record is None or record.is_of_state_files:
+        return difference
+    return difference._replace(author=Author(record.plan_id, record.by, record.at, record.login))
 
 
 def _flow_yaml(entry: Mapping[str, object]) -> str:
@@ -187,4 +199,5 @@ def _flow_yaml(entry: Mapping[str, object]) -> str:
 
 
 def _has_field(entry: Applied, field: str) -> bool:
-    return field in entry.values or (entry.is_complete and field not in OPTIONAL)
+    """Whether the record knows the field's last value. A restore writes a record without an owner, for a few fields."""
+    return field in entry.values or (bool(entry.owner) and field not in OPTIONAL)

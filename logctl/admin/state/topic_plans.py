@@ -14,7 +14,7 @@ from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
-from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_undeclared
+from logctl.admin.state.kind_plan import KindPlan, empty_kind_plan, is_removed, removed_fields
 from logctl.admin.state.replication import has_other_factor
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
@@ -57,7 +57,6 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
             part.refused.extend(_impossible(wanted, topic, where, snapshot, moved))
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
-            wanted = _with_temporary_values(wanted, topic, state.temporary, snapshot.types, part)
             _compare_topic(part, wanted, topic, snapshot, state)
     if unverified:
         part.unverified.append(
@@ -68,15 +67,16 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
     part.warnings.extend(declared.scope_warnings("topics", snapshot.topics))
     scopes = [scope for owner in declared.owners for scope in owner.scopes]
     for name, topic in sorted(snapshot.topics.items()):
-        if name in service_topics and not any(scope.names_topic(name) for scope in scopes):
-            if not service_topics[name].is_certain:
-                part.warnings.append(
-                    f"topic {name} is not declared, but --delete keeps it unless `scope.topics` names it exactly: "
-                    f"{service_topics[name].reason}"
-                )
+        if name in names or topic.internal:
             continue
-        if name not in names and not topic.internal and is_undeclared(declared, part, "topics", name, f"topic {name}"):
+        is_spared = name in service_topics and not any(scope.names_topic(name) for scope in scopes)
+        if is_removed(declared, part, "topics", name, in_scope=not is_spared):
             part.taken.append(DeleteTopics((name,)).plan(snapshot))
+        elif is_spared and not service_topics[name].is_certain:
+            part.warnings.append(
+                f"topic {name} is not declared, but --delete keeps it unless `scope.topics` names it exactly: "
+                f"{service_topics[name].reason}"
+            )
     return part
 
 
@@ -142,6 +142,10 @@ def _impossible(
 def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot: Snapshot, state: ApplyState) -> None:
     if wanted.partitions is not None and wanted.partitions > len(topic.partitions):
         part.given.append(AddPartitions(topic.name, wanted.partitions, start_groups=state.start_groups).plan(snapshot))
+    record, is_complete = f"topic/{topic.name}", wanted.configs is not None
+    if not is_complete and any(state.declared.removals.was_declared(record, name) for name in topic.configs or ()):
+        wanted = wanted._replace(configs={})
+    wanted = _with_temporary_values(wanted, topic, state.temporary, snapshot.types, part)
     if wanted.configs is None:
         return
     have = {name: value for name, value in (topic.configs or {}).items() if name not in OF_A_MOVE}
@@ -150,9 +154,11 @@ def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot
         for name, value in wanted.configs.items()
         if not same_value(name, snapshot.types.get(name, "unknown"), have.get(name), value)
     }
-    extra = sorted(name for name in have if name not in wanted.configs)
-    part.undeclared.extend(f"setting {name}={have[name]} of topic {topic.name}" for name in extra)
-    if edits := changed | dict.fromkeys(extra if state.delete else ()):  # brokers would act on a state in between
+    extra = {
+        name: f"setting {name}={have[name]} of topic {topic.name}" for name in sorted(have.keys() - wanted.configs)
+    }
+    removed = removed_fields(state.declared, part, record, extra, is_complete=is_complete)
+    if edits := changed | dict.fromkeys(removed):  # in one request, or brokers would act on a state in between
         part.given.append(_settings(topic, edits, snapshot))
 
 

@@ -36,8 +36,8 @@ users: [{name: mail, mechanisms: [SCRAM-SHA-512], password: 'env:MAIL_PASSWORD'}
 OWNER_LINE = "owner shop (shop.yaml): Paid [bold]orders[/]"
 
 
-def apply(operator, text):
-    path = operator.home / "shop.yaml"
+def apply(operator, text, file="shop.yaml"):
+    path = operator.home / file
     path.write_text(text)
     operator.env["MAIL_PASSWORD"] = "a-password"
     return operator("state", "apply", path, "-y")
@@ -237,7 +237,7 @@ def test_without_sharing_and_then_without_the_cluster(tmp_path):
 def test_a_revocation_names_every_owner_of_the_acl(bob):
     acl = "{principal: 'User:both', operation: [read], resource_type: topic, resource_name: both}"
     for owner in ("first", "second"):
-        apply(bob, f"{{owner: {owner}, acls: [{acl}]}}")
+        apply(bob, f"{{owner: {owner}, acls: [{acl}]}}", f"{owner}.yaml")
     [warning] = consequences(bob, "acl revoke --principal User:both --operation read --topic both")
     assert all(owner in warning["message"] for owner in ("first", "second"))
 

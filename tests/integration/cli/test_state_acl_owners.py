@@ -85,7 +85,7 @@ def test_delete_spares_the_acls_of_the_team_unless_the_scope_names_their_resourc
     site.operator("acl", "preset", "consumer", "--principal", site.principal, "--topic", "_logctl_other", "-y")
     for text, warns in ((earlier, False), (later, False), (earlier, True)):
         (site.folder / "exported.yaml").write_text(text)
-        assert ("preset team --remove" in site.apply("exported").err) == warns
+        assert ("--prune removes" in site.apply("exported").err) == warns
         assert site.resources() == granted
     site.write("exported", ["*", "_logctl_journal"])
     site.apply("exported")

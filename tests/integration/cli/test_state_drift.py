@@ -295,7 +295,8 @@ def test_only_decisions_are_warnings_and_the_worst_is_first(bob, job, monkeypatc
     assert ("warning" in applied, "w.first were not compared" in applied) == (False, True)
     bob("topic", "create", "w.stray")
     warnings = re.findall("warning: (.*)", state(job, "w.own", "1d", **sections).err)
-    assert ["deletes records" in text for text in warnings] == [True, False]
+    assert ["deletes records" in text for text in warnings] == [True, False, False, False]
+    assert ["no longer declared" in text for text in warnings] == [False, True, True, False]
 
 
 def test_delete_spares_a_topic_that_has_moved_to_another_owner(job):
@@ -320,7 +321,7 @@ def test_keep_names_an_added_setting_and_the_edit_that_it_leaves_out(bob, job):
 def test_another_tools_hotfix_of_a_topic_that_an_earlier_release_created_is_drift(job, address, monkeypatch):
     with monkeypatch.context() as earlier:
         earlier.setattr("logctl.admin.journal.journal.__version__", "")
-        earlier.setattr("logctl.admin.state.imports.read_last_applied", lambda *_: None)
+        earlier.setattr("logctl.admin.state.imports.read_last_applied", lambda *_, **__: None)
         state(job, "upgraded", "3d", owner="early")
     assert "0 drifts" in state(job, "upgraded", "2d", "plan", owner="early").out
     entry = ConfigEntry("retention.ms", "-1", incremental_operation=AlterConfigOpType.SET)

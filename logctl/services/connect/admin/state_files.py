@@ -20,7 +20,7 @@ from logctl.admin.state.compared import Compared, compared_item
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, Item, OwnerScope
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.kind_plan import undeclared_names
+from logctl.admin.state.kind_plan import removed_fields, removed_names
 from logctl.admin.state.plan import ServiceOperations
 from logctl.admin.team.field_values import PRIVATE
 from logctl.security.secrets import HIDDEN
@@ -54,10 +54,8 @@ def read_connector(value: Value) -> list[DeclaredConnector]:
     return [DeclaredConnector(definition)]
 
 
-def add_operations(
-    operations: ServiceOperations, session: Session, declared: Declared, *, delete: bool, needs_secrets: bool
-) -> None:
-    """Add the operations that create, change and delete connectors. Without `delete` no setting is removed."""
+def add_operations(operations: ServiceOperations, session: Session, declared: Declared, *, needs_secrets: bool) -> None:
+    """Add the operations that create, change and delete connectors."""
     api = ConnectApi(session)
     wanted = [item.wanted.definition for item in declared.items if isinstance(item.wanted, DeclaredConnector)]
     present = read_connectors(api, [definition.name for definition in wanted])
@@ -71,18 +69,19 @@ def add_operations(
         warnings = None if needs_secrets else operations.report.warnings
         config = with_secrets(session, definition, warnings, connector.config if connector else None)
         nulls = definition.nulls
-        if connector is not None and not delete:
-            named = {*config, *nulls, "name"}
-            kept = {key: value for key, value in connector.stored.items() if key not in named}
-            operations.report.undeclared.extend(f"setting {key} of connector {connector.name}" for key in kept)
-            config, nulls = config | without_nulls(kept), (*nulls, *connector.nulls)
+        if connector is not None:
+            extra = [key for key in connector.stored if key not in (*config, *nulls, "name")]
+            called = {PRIVATE + key: f"setting {key} of connector {connector.name}" for key in extra}
+            removed = removed_fields(declared, operations.report, f"connector/{connector.name}", called)
+            kept = {key: connector.stored[key] for key in extra if PRIVATE + key not in removed}
+            config = config | without_nulls(kept)
+            nulls = nulls if declared.removals.deletes else (*nulls, *connector.nulls)
         definitions.append(definition._replace(config=config, nulls=nulls))
     if definitions:
         operations.given.append(validated(session, ApplyConnectors(tuple(definitions))))
-    existing = connector_names(api) if declared.scoped("connectors") else ()
-    extra = undeclared_names(operations.report, declared, "connectors", "connector", existing)
-    if delete and extra:
-        operations.taken.append(DeleteConnectors(extra))
+    existing = connector_names(api) if declared.scoped("connectors") or declared.left_behind("connectors") else ()
+    if names := removed_names(operations.report, declared, "connectors", existing):
+        operations.taken.append(DeleteConnectors(names))
 
 
 def _compared(item: Item, definition: ConnectorDefinition, connector: Connector | None) -> Compared:

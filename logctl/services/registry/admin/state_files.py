@@ -24,7 +24,7 @@ from logctl.admin.state.compared import Compared, compared_item
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, Item, OwnerScope
 from logctl.admin.state.hooks import StateFormat
-from logctl.admin.state.kind_plan import undeclared_names
+from logctl.admin.state.kind_plan import removed_names
 from logctl.admin.state.plan import ServiceOperations
 from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
@@ -118,9 +118,7 @@ class _Destructive(NamedTuple):
         return plan._replace(steps=tuple(step._replace(risk=Risk.DESTRUCTIVE) for step in plan.steps))
 
 
-def add_operations(
-    operations: ServiceOperations, session: Session, declared: Declared, *, delete: bool, needs_secrets: bool
-) -> None:
+def add_operations(operations: ServiceOperations, session: Session, declared: Declared, *, needs_secrets: bool) -> None:
     """Add the operations that give the registry its declared levels and subjects."""
     registry = registry_of(session)
     subjects = {str(item.wanted): item.wanted for item in declared.items if isinstance(item.wanted, DeclaredSubject)}
@@ -144,13 +142,12 @@ def add_operations(
         if subject.name in referenced:
             next_versions |= _next_version(session, register)
         session.deadline.renew()
-    existing = registry.subjects() if declared.scoped("schemas") or subjects else ()
+    existing = registry.subjects() if declared.concerns("schemas") else ()
     for item in declared.items:
         if isinstance(item.wanted, DeclaredRegistry | DeclaredSubject):
             operations.compared.append(_compared(registry, item, item.wanted, existing))
             session.deadline.renew()
-    extra = undeclared_names(operations.report, declared, "schemas", "subject", existing)
-    if delete and extra:
+    if extra := removed_names(operations.report, declared, "schemas", existing):
         refusal = "subject {} is in no state file, but cannot be deleted: a schema in the state files refers to it"
         operations.report.refused.extend(refusal.format(name) for name in extra if name in referenced)
         operations.taken.append(_Destructive(DeleteSchemas(extra)))

@@ -9,6 +9,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.journal.applied import Applied
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_guard import _harm
+from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
 
 TOPIC, SETTING = Resource("topic", "t"), "retention.ms"
@@ -27,9 +28,11 @@ def journalled(at, *, by_files=False, release="0.7.0"):
 def verdict(declared, applied, present, *, unconfirmed=(), author=None, deletes=False):
     entry = Applied("topic/t", values(applied), True, dict(unconfirmed), sorted(values(applied)), "a", at="5")
     authors = SimpleNamespace(of=lambda difference: author)
-    compared = Compared(TOPIC, "a", values(declared), values(present), is_complete=True)
+    compared = Compared(
+        TOPIC, "a", values(declared), values(present), is_complete=True, item=SimpleNamespace(where="f:1")
+    )
     comparison = Comparison(
-        LastApplied({entry.name: entry}, authors=lambda _: authors), [compared], {}, deletes=deletes
+        LastApplied({entry.name: entry}, authors=lambda _: authors), [compared], {}, Removals(deletes), was_applied=True
     )
     return " ".join(["drift" for _ in comparison.drift()] + ["edit" for _ in comparison.edits()])
 

@@ -8,7 +8,7 @@ from jsonschema import Draft202012Validator
 
 from logctl.admin.acls.rules import OPERATIONS, Rule
 from logctl.admin.changes.documents import documents_in
-from logctl.admin.state import acl_presets, files
+from logctl.admin.state import acl_presets, entries, files
 from logctl.admin.state.access_plans import declared_rules
 from logctl.admin.state.acl_folding import folded_acls
 from logctl.admin.state.acl_presets import TooManyAcls, expand_preset, preset_fields, presets
@@ -56,7 +56,7 @@ def test_a_preset_with_all_options_is_read_and_counted_exactly(preset, monkeypat
 
 
 def test_too_many_acls_are_refused_before_any_entry_is_expanded(tmp_path, monkeypatch):
-    monkeypatch.delattr(files, "preset_rules")
+    monkeypatch.delattr(entries, "preset_rules")
     names = [f"a{number}" for number in range(1000)]
     entry = {"preset": "consumer", "principal": [f"User:{name}" for name in names], "topic": names}
     (tmp_path / "a.yaml").write_text(json.dumps({"owner": "a", "acls": [entry]}))

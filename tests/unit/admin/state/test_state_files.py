@@ -11,9 +11,9 @@ from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.documents import documents_in, files_of
 from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.admin.state.declared_topic import DeclaredTopic
+from logctl.admin.state.entries import DeclaredUser
 from logctl.admin.state.files import (
     Declared,
-    DeclaredUser,
     declared_in,
     load_state,
     read_acls,

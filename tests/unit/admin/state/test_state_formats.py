@@ -56,10 +56,10 @@ def load(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("ORDER_PARTITIONS", "3")
 
-    def loaded(*texts, **parameters):
+    def loaded(*texts, deletes=False, **parameters):
         for number, text in enumerate(texts):
             (tmp_path / f"{number}.yaml").write_text(text)
-        return load_state(["."], parameters=parameters)
+        return load_state(["."], deletes=deletes, parameters=parameters)
 
     return loaded
 
@@ -96,7 +96,7 @@ def test_strimzi_resources_are_read_alone_and_in_lists(load):
 
 def test_an_unmanaged_topic_is_neither_created_nor_deleted(load):
     unmanaged = STRIMZI.replace("  labels", "  annotations: {strimzi.io/managed: 'false'}\n  labels")
-    state = ApplyState(load(unmanaged, "owner: strimzi\nscope: {topics: ['*']}"), delete=True)
+    state = ApplyState(load(unmanaged, "owner: strimzi\nscope: {topics: ['*']}", deletes=True))
     assert sentences(state.plan(seen())) == sentences(state.plan(seen(topic("Orders", 1, {"a": "b"})))) == []
     assert "strimzi.io/managed" in state.plan(seen()).warnings[0]
 
@@ -146,7 +146,7 @@ def test_what_a_subfolder_declares_is_not_deleted(load, tmp_path):
     declared = load("owner: strimzi\nscope: {topics: ['*']}")
     assert "not read: team/orders.yaml;" in ApplyState(declared).plan(seen(topic("Orders"))).warnings[0]
     with pytest.raises(OperationFailed, match=r"topic Orders, which team/orders\.yaml:1 declares"):
-        ApplyState(load_state(["."], deletes=True), delete=True).plan(seen(topic("Orders")))
+        ApplyState(load_state(["."], deletes=True)).plan(seen(topic("Orders")))
     assert not load_state([".", "team/orders.yaml"]).warnings
     (tmp_path / "team/typo.yaml").write_text("kind: KafkaTopic\nspec: [")
     with pytest.raises(UsageError, match="typo"):
@@ -158,6 +158,6 @@ def test_an_archived_file_or_a_template_only_causes_a_warning(load, tmp_path, to
     (tmp_path / "archive").mkdir()
     (tmp_path / "archive/old.yaml").write_text(f"owner: a\ntopics: {topics}")
     load("owner: a\nscope: {topics: ['*']}\ntopics: []")
-    plan = ApplyState(load_state(["."], deletes=True), delete=True).plan(seen(topic("old")))
+    plan = ApplyState(load_state(["."], deletes=True)).plan(seen(topic("old")))
     assert [step.action for step in plan.steps] == ["topic.delete"]
     assert "archive/old.yaml" in plan.warnings[0]

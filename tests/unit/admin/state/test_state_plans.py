@@ -22,6 +22,7 @@ from logctl.admin.quotas.quotas import Subject
 from logctl.admin.state.export import topic_document
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.plan import ApplyState
+from logctl.admin.state.removals import Removals
 from logctl.admin.users import users
 from logctl.client.admin.configs import Config
 from logctl.common.errors import OperationFailed, UsageError
@@ -30,7 +31,7 @@ ALLOWED = Rule("User:a-app", "*", "topic", "a-1", "literal", "read", "allow")
 
 
 def state(text: str, *, delete: bool = False) -> ApplyState:
-    return ApplyState(declared_in(documents_in(dedent(text), "s.yaml")), delete)
+    return ApplyState(declared_in(documents_in(dedent(text), "s.yaml"))._replace(removals=Removals(delete)))
 
 
 def seen(
@@ -303,7 +304,7 @@ def test_an_existing_credential_is_set_or_reported(fields, set_passwords, iterat
 
 
 def test_the_drift_check_names_settings_that_it_does_not_compare() -> None:
-    declared = state("owner: a\ntopics: [{name: a}, {name: b}]")._replace(delete=True)
+    declared = state("owner: a\ntopics: [{name: a}, {name: b}]", delete=True)
     plan = judged(declared, seen(topic("a", configs={"segment.ms": "9"}), topic("b")))
     assert any(warning.startswith("the settings of a are") for warning in plan.warnings)
     assert "matches" not in "".join(plan.notes)

@@ -53,7 +53,7 @@ def load(*texts, strimzi_users=True):
 
 
 def deleting(*texts):
-    return ApplyState(load(*texts), delete=True).plan(CLUSTER)
+    return ApplyState(load(*texts)).plan(CLUSTER)
 
 
 @pytest.mark.parametrize(
@@ -133,7 +133,7 @@ def test_delete_leaves_paused_users_and_those_in_subfolders():
 @pytest.mark.parametrize(("name", "warned"), [("app", [["app"]]), ("other", []), ("INVALID", [[]])])
 def test_delete_without_the_option_names_the_users_that_lose_access(kind, name, warned):
     scope = f"owner: strimzi\nscope: {{{kind}: ['*']}}"
-    plan = ApplyState(load(BARE.replace("app", name), scope, strimzi_users=False), delete=True).plan(CLUSTER)
+    plan = ApplyState(load(BARE.replace("app", name), scope, strimzi_users=False)).plan(CLUSTER)
     rows = plan.state_files.consequences
     assert [row.fields["users"] for row in rows if row.kind == "skipped-users-lose-access"] == warned
 

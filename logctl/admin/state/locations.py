@@ -1,0 +1,124 @@
+"""Names each state file so that an apply from another checkout, folder or machine recognises the file.
+
+A *tree* is a git repository, known by the last two parts of its remote `origin`, or else the machine. A file's path is
+relative to its repository, or absolute.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+import socket
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+from typing import Any, Final
+
+from logctl.admin.changes.documents import files_of
+from logctl.admin.journal.applied import Claim
+from logctl.common.errors import UsageError
+
+REPOSITORY: Final = "git:"
+_ORIGIN: Final = re.compile(r'^\s*\[remote "origin"\][^[]*?^\s*url\s*=\s*(.+?)\s*$', re.MULTILINE)
+
+
+def digest(value: object, length: int = 12) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True, default=str).encode()).hexdigest()[:length]
+
+
+class FileLocations:
+    """The files that one command reads. `paths` are the command's arguments. Stdin has no location."""
+
+    def __init__(
+        self, paths: Sequence[str] = (), files: Sequence[str] = (), parameters: Mapping[str, Any] = {}
+    ) -> None:
+        named_folders = {os.path.normpath(path) for path in paths if os.path.isdir(path)}
+        self._parameters = digest(parameters) if parameters else ""
+        self._roots: dict[str, Path] = {}
+        self._by_file: dict[str, Claim] = {}
+        self.folders: dict[Path, set[str]] = {}
+        """The names of the files that are read, by folder."""
+        for file in files:
+            if file == "-" or file.startswith("/dev/"):
+                continue
+            typed = os.path.normpath(file)
+            parent = os.path.dirname(typed) or "."
+            source = digest([parent if parent in named_folders else typed, parameters], 6)  # as in release 0.7.0
+            folder, name = Path(os.path.realpath(parent)), os.path.basename(typed)
+            tree, root = _tree_of(folder)
+            self._roots[tree] = root
+            path = (folder / name).relative_to(root) if tree.startswith(REPOSITORY) else folder / name
+            self._by_file[file] = Claim("", source, tree, path.as_posix(), self._parameters)
+            self.folders.setdefault(folder, set()).add(name)
+        self._sources = {claim.source for claim in self._by_file.values()} or {""}
+        self._whole_folders = {folder for folder, names in self.folders.items() if names >= _state_files_in(folder)}
+
+    def claim(self, owner: str, file: str) -> Claim:
+        """Return the claim of an owner's declaration in one of the files."""
+        return self._by_file.get(file, Claim(""))._replace(owner=owner)
+
+    def local_file(self, claim: Claim) -> Path | None:
+        """Return where the claim's file would be here; None for a file of another tree or with other parameters."""
+        is_in_tree = claim.tree in self._roots and claim.parameters == self._parameters
+        if not is_in_tree or ".." in PurePosixPath(claim.path).parts:
+            return None
+        return self._roots[claim.tree] / claim.path
+
+    def is_read(self, claim: Claim) -> bool:
+        """Whether the command reads the claim's file, or all state files of the folder that had the file."""
+        file = self.local_file(claim)
+        if file is None:
+            return False
+        return file.parent in self._whole_folders or file.name in self.folders.get(file.parent, ())
+
+    def is_gone(self, claim: Claim) -> bool:
+        """Whether the claim's file was in this tree, and no longer exists."""
+        file = self.local_file(claim)
+        return file is not None and not os.path.lexists(file)
+
+    def is_in_other_repository(self, claim: Claim) -> bool:
+        is_known = claim.tree.startswith(REPOSITORY) and any(tree.startswith(REPOSITORY) for tree in self._roots)
+        return is_known and claim.tree not in self._roots
+
+    def may_be_read(self, claim: Claim) -> bool:
+        """Whether an earlier command named the claim's file as this command names a file, and no repository shows that
+        the files differ."""
+        is_decided = claim.tree.startswith(REPOSITORY) and any(tree.startswith(REPOSITORY) for tree in self._roots)
+        return claim.source in self._sources and not is_decided
+
+    def unread_siblings(self) -> Iterator[Path]:
+        """Yield the other YAML and JSON files in the folders of the files."""
+        for folder, names in self.folders.items():
+            yield from (folder / name for name in sorted(_state_files_in(folder) - names))
+
+
+def _state_files_in(folder: Path) -> set[str]:
+    try:
+        return set(map(os.path.basename, files_of([str(folder)])))
+    except (UsageError, OSError):
+        return set()
+
+
+def _tree_of(folder: Path) -> tuple[str, Path]:
+    """Return the name of the folder's tree, and the folder to which paths in that tree are relative."""
+    for root in (folder, *folder.parents):
+        if os.path.lexists(root / ".git"):
+            if origin := _origin_of(root / ".git"):
+                return REPOSITORY + digest(origin), root
+            break
+    return f"machine:{digest(socket.gethostname())}", Path(folder.anchor)
+
+
+def _origin_of(git: Path) -> list[str]:
+    """Return the last two parts of the remote `origin`, which its SSH and HTTPS addresses share."""
+    with suppress(OSError, ValueError):
+        if git.is_file():  # a submodule or a further work tree
+            git = git.parent / git.read_text("utf-8").removeprefix("gitdir:").strip()
+        if (git / "commondir").is_file():
+            git = git / (git / "commondir").read_text("utf-8").strip()
+        if found := _ORIGIN.search((git / "config").read_text("utf-8", "replace")):
+            address = found[1].lower().rstrip("/").removesuffix(".git").rstrip("/")
+            return re.split(r"[/:\\]+", address.rpartition("@")[2])[-2:]
+    return []

@@ -1,0 +1,251 @@
+"""What files have applied is theirs until they drop it or let go, under any name and from any checkout."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from support.fakes.state_site import StateSite, write
+
+from logctl.common.errors import UsageError
+
+RETENTION = "retention.ms"
+A, B, KAFKA = Path("kafka/a.yaml"), Path("kafka/b.yaml"), Path("kafka")
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    return StateSite()
+
+
+@pytest.fixture
+def checkout(tmp_path, monkeypatch):
+    """Changes to a new folder, which is a clone of `url` if that is given."""
+
+    def enter(name, url=None):
+        (folder := tmp_path / name).mkdir(exist_ok=True)
+        if url:
+            (folder / ".git").mkdir(exist_ok=True)
+            (folder / ".git/config").write_text(f'[core]\n\tbare = false\n[remote "origin"]\n\turl = {url}\n')
+        monkeypatch.chdir(folder)
+
+    return enter
+
+
+def said(plan):
+    return " ".join((*plan.notes, *plan.warnings))
+
+
+def test_every_plan_names_what_was_left_behind_until_prune_removes_it(site):
+    site.apply(write(A, "shop", {"t": {RETENTION: "1"}, "old": None}, ["mail", "web"]))
+    write(A, "shop", ["t"], ["web"])
+    for options in ({}, {}, {"deletes": True}):
+        text = said(site.apply(A, **options))
+        assert all(words in text for words in ("User:mail", "topic old", f"{RETENTION}=1", "--prune"))
+        assert "already matches" not in text
+    site.apply(A, prunes=True)
+    assert (site.topics, site.readers) == ({"t": {}}, {"web"})
+    assert "already matches" in said(site.apply(A))
+    assert not site.plan(A).state_files.applied
+
+
+def test_prune_leaves_what_no_file_declared(site):
+    site.topics = {"t": {"segment.ms": "5"}, "stray": {}}
+    site.apply(write(A, "shop", {"t": {RETENTION: "1"}}, scope={"topics": ["*"]}))
+    site.apply(write(A, "shop", {"t": {}}, scope={"topics": ["*"]}), prunes=True, on_drift=None)
+    assert site.topics == {"t": {"segment.ms": "5"}, "stray": {}}
+
+
+@pytest.mark.parametrize("named", [lambda: [KAFKA], lambda: sorted(KAFKA.glob("*")), lambda: [KAFKA.absolute()]])
+def test_a_deleted_file_is_pruned_with_its_owner(site, named):
+    write(A, "shop", ["a"]), write(B, "mail", ["b"], ["mail"])
+    site.apply(KAFKA)
+    B.unlink()
+    site.apply(*named(), prunes=True)
+    assert (site.deleted, site.readers) == (["b"], set())
+
+
+def test_one_file_of_a_folder_prunes_only_its_own_entries(site):
+    write(A, "shop", ["a", "gone"]), write(B, "shop", ["b"])
+    site.apply(KAFKA)
+    assert "topic b" not in said(site.apply(write(A, "shop", ["a"]), prunes=True))
+    assert site.deleted == ["gone"]
+
+
+def test_a_renamed_owner_and_file_keep_hotfixes_and_prune_later(site):
+    site.apply(write(A, "mail", {"t": {RETENTION: "1"}}, ["mail", "web", "first"]))
+    site.topics["t"][RETENTION] = "9"
+    A.unlink()
+    site.apply(write(B, "post", {"t": {RETENTION: "1"}}, ["mail", "web"]), prunes=True)
+    site.apply(write(B, "post", {"t": {RETENTION: "1"}}, ["web"]), prunes=True)
+    assert (site.topics, site.readers) == ({"t": {RETENTION: "9"}}, {"web"})
+
+
+@pytest.mark.parametrize("order", [(A, B), (B, A)])
+@pytest.mark.parametrize("heir", ["shop", "mail"])
+@pytest.mark.parametrize("options", [{"prunes": True}, {"deletes": True}])
+def test_a_topic_that_moves_to_another_file_is_never_deleted(site, order, heir, options):
+    scope = {"topics": ["a*"]}
+    site.apply(write(A, "shop", ["a", "a-moved"], scope=scope))
+    write(A, "shop", ["a"], scope=scope), write(B, heir, ["b", "a-moved"])
+    for file in order * 2:
+        site.apply(file, **options)
+    assert site.deleted == []
+    site.apply(write(B, heir, ["b"]), prunes=True)
+    assert site.deleted == ["a-moved"]
+
+
+def test_a_topic_that_moves_to_a_subfolder_is_not_pruned(site):
+    write(A, "shop", ["a", "moved"])
+    site.apply(KAFKA)
+    write(A, "shop", ["a"]), write(KAFKA / "sub/b.yaml", "shop", ["moved"])
+    assert "sub/b.yaml" in said(site.apply(KAFKA, prunes=True))
+    assert site.deleted == []
+
+
+def test_the_file_for_another_cluster_does_not_hold_a_topic(site):
+    write(B, "shop", ["a", "c", "old"])
+    site.apply(write(A, "shop", ["a", "c", "old"]))
+    site.apply(write(A, "shop", ["a", "c"]), prunes=True)
+    assert site.deleted == ["old"]
+
+
+@pytest.mark.parametrize("url", [None, "https://example.com/{}/infra.git"])
+def test_teams_with_equal_paths_and_a_shared_acl_leave_each_other_alone(site, checkout, url):
+    for readers in (["shared"], ["shared"], []):
+        for team in ("shop", "mail"):
+            checkout(team, url and url.format(team))
+            write(A, team, [team, f"{team}2"], readers if team == "shop" else ["shared"])
+            site.apply(KAFKA, prunes=True)
+            assert (site.deleted, site.readers) == ([], {"shared"})
+
+
+def test_two_repositories_of_one_owner_leave_each_other_alone(site, checkout):
+    for team, topics in (("shop", ["shop", "moved"]), ("mail", ["mail", "moved"]), ("shop", ["shop"])):
+        checkout(team, f"https://example.com/{team}/infra.git")
+        write(A, "strimzi", topics, scope={"topics": [team, "moved"]})
+        site.apply(KAFKA, prunes=True, deletes=True)
+    assert site.deleted == []
+
+
+def test_teams_that_render_into_one_file_leave_each_other_alone(site):
+    for team in ("shop", "mail") * 2:
+        site.apply(write(A, team, [team, f"{team}2"], ["shared"]), prunes=True)
+    assert site.deleted == []
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "named"),
+    [
+        ("git@example.com:Shop/infra.git", "https://job:token@example.com/shop/infra", "kafka/../kafka/"),
+        (None, None, "kafka"),
+    ],
+)
+def test_a_new_checkout_prunes(site, checkout, first, second, named):
+    checkout("job1", first)
+    write(A, "shop", ["a", "old"]), write(B, "mail", ["b"])
+    site.apply(KAFKA)
+    checkout("job2", second)
+    write(A, "shop", ["a"])
+    site.apply(Path(named).absolute() if first else named, prunes=True)
+    assert sorted(site.deleted) == ["b", "old"]
+
+
+def test_the_rest_of_a_replaced_file_is_named_and_pruned_only_on_request(site):
+    site.apply(write(A, "shop", ["a", "c"], ["mail"]))
+    write(B, "shop", ["a", "c"])
+    for _ in range(2):
+        text = said(site.apply(B, prunes=True))
+        assert ("User:mail" in text, "--take-over" in text, "already matches" in text) == (True, True, False)
+    site.apply(B, take_over=[str(A)])
+    site.apply(B, prunes=True)
+    assert site.readers == set()
+
+
+def test_the_rest_of_a_moved_folder_is_named(site):
+    write(A, "shop", ["a", "old"])
+    site.apply(KAFKA)
+    write(A, "shop", ["a"])
+    shutil.move(KAFKA, "infra")
+    assert "topic old" in said(site.apply("infra", prunes=True))
+    assert site.deleted == []
+    site.apply("infra", prunes=True, take_over=["shop"])
+    assert site.deleted == ["old"]
+
+
+def test_an_empty_or_another_folder_prunes_nothing(site):
+    write(A, "shop", ["a"]), write(B, "shop", ["b"])
+    site.apply(KAFKA)
+    site.apply(write(Path("other/a.yaml"), "shop").parent, prunes=True)
+    B.write_text("# nothing\n")
+    Path("empty").mkdir()
+    for folder, options in ((KAFKA, {}), ("empty", {}), ("kafak", {}), ("other", {"take_over": ["shpo"]})):
+        with pytest.raises(UsageError):
+            site.apply(folder, prunes=True, **options)
+    assert site.deleted == []
+
+
+def test_other_parameters_are_other_files(site):
+    A.parent.mkdir()
+    A.write_text("owner: shop\nparameters: {env: {type: text, description: x}}\ntopics: [{name: '${env}.t'}]")
+    for env in ("dev", "prod") * 2:
+        assert not site.apply(A, prunes=True, parameters={"env": env}).warnings
+    assert site.deleted == []
+
+
+@pytest.mark.parametrize("options", [{"prunes": True}, {"deletes": True, "on_drift": None}])
+def test_unmanaged_lets_go_of_a_resource(site, options):
+    site.apply(write(A, "shop", ["a", "old"], ["mail"]))
+    let_go = {"unmanaged": {"topics": ["old"], "acls": ["User:mail"]}, "scope": {"topics": ["*"], "acls": ["*"]}}
+    assert "already matches" in said(site.apply(write(A, "shop", ["a"], **let_go), **options))
+    site.apply(write(A, "shop", ["a"]), prunes=True)
+    assert (site.deleted, site.readers) == ([], {"mail"})
+
+
+def test_a_topic_that_is_created_again_by_hand_is_not_pruned(site):
+    site.apply(write(A, "shop", ["a", "old"]))
+    del site.topics["old"]
+    site.apply(write(A, "shop", ["a"]))
+    site.topics["old"] = {}
+    site.apply(A, prunes=True)
+    assert site.deleted == []
+
+
+def test_a_hotfix_of_a_setting_that_no_file_named_is_drift(site):
+    site.apply(write(A, "shop", ["t"]))
+    site.topics["t"][RETENTION] = "60"
+    assert not site.apply(A).state_files.drift
+    site.apply(write(A, "shop", {"t": {RETENTION: "10"}}), deletes=True)
+    assert site.topics == {"t": {RETENTION: "60"}}
+
+
+def test_a_setting_that_the_first_apply_found_can_be_edited(site):
+    site.topics["t"] = {RETENTION: "60"}
+    site.apply(write(A, "shop", ["t"]))
+    site.apply(write(A, "shop", {"t": {RETENTION: "10"}}))
+    assert site.topics == {"t": {RETENTION: "10"}}
+
+
+def test_what_no_apply_recorded_is_kept_also_for_a_new_owner(site):
+    site.apply(write(A, "shop", ["t"], scope={"topics": ["*"]}))
+    site.topics["rescue"] = {}
+    site.apply(write(B, "renamed", ["t"], scope={"topics": ["*"]}), deletes=True)
+    assert site.deleted == []
+
+
+def test_one_hotfix_is_reverted_and_the_other_is_kept(site):
+    site.apply(write(A, "shop", {name: {RETENTION: "1"} for name in "ab"}))
+    site.topics = {name: {RETENTION: "9"} for name in "ab"}
+    assert "--revert-drift topic/c matches no drift" in said(site.apply(A, reverts=["topic/a", "topic/c"]))
+    site.apply(A)
+    assert site.topics == {"a": {RETENTION: "1"}, "b": {RETENTION: "9"}}
+
+
+def test_the_record_of_release_0_7_0_is_pruned_also_after_a_renaming(site):
+    site.apply(write(A, "mail", {"t": {RETENTION: "1"}, "old": None}, ["mail", "web"]))
+    site.as_release_0_7_0()
+    site.apply(write(A, "mail", ["t"], ["mail", "web"]), prunes=True)
+    site.as_release_0_7_0()
+    site.apply(write(A, "post", ["t"], ["mail", "web"]))
+    site.apply(write(A, "post", ["t"], ["web"]), prunes=True)
+    assert (site.topics, site.readers) == ({"t": {}}, {"web"})
