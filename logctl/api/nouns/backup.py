@@ -28,7 +28,8 @@ class BackupCommands(Commands):
         Returns the rows of `logctl backup list`.
 
         Args:
-            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
+            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: LOGCTL_BACKUP_STORE, or the
+                context's.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             topic: A topic name or shell pattern. Default: all topics.
@@ -48,7 +49,8 @@ class BackupCommands(Commands):
         Returns the rows of `logctl backup verify`.
 
         Args:
-            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
+            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: LOGCTL_BACKUP_STORE, or the
+                context's.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             max_age: Also fail if the last complete point, or the end of a regularly saved partition, is older, such as
@@ -74,7 +76,8 @@ class BackupCommands(Commands):
         Returns the plan of `logctl backup create`; its `apply()` makes the change.
 
         Args:
-            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
+            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: LOGCTL_BACKUP_STORE, or the
+                context's.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             topic: A topic name or shell pattern. Default: all topics.
@@ -112,7 +115,8 @@ class BackupCommands(Commands):
         Returns the plan of `logctl backup restore`; its `apply()` makes the change.
 
         Args:
-            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
+            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: LOGCTL_BACKUP_STORE, or the
+                context's.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             topic: A topic name or shell pattern. Default: all topics.
@@ -146,7 +150,8 @@ class BackupCommands(Commands):
         Returns the plan of `logctl backup prune`; its `apply()` makes the change.
 
         Args:
-            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
+            store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: LOGCTL_BACKUP_STORE, or the
+                context's.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
             older_than: Remove the points older than this, such as 30d.

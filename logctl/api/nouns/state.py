@@ -17,12 +17,15 @@ class StateCommands(StateExport):
         files: Files,
         *,
         delete: bool = False,
+        prune: bool = False,
+        take_over: Names = OMITTED,
         parameters: Settings = OMITTED,
         throttle: Size | None = None,
         allow: Names = OMITTED,
         set_passwords: bool = False,
         start_groups: Literal["empty", "all", "none"] | None = None,
         on_drift: Literal["keep", "refuse", "revert"] | None = None,
+        revert_drift: Names = OMITTED,
         strimzi_users: bool = False,
     ) -> Plan:
         """Change the cluster to match state files, which declare resources such as topics and ACLs.
@@ -32,6 +35,8 @@ class StateCommands(StateExport):
         Args:
             files: YAML or JSON files that declare the desired cluster state, or folders of such files; '-' reads stdin.
             delete: Also delete resources that match a state file's `scope` patterns but are in no state file.
+            prune: Also remove the resources and settings that these files once declared, and no longer do.
+            take_over: An owner or a file that is no longer in use. These files inherit what it applied.
             parameters: Set a parameter of the state files.
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
                 Default: auto, or none if the user may not set throttles.
@@ -41,6 +46,7 @@ class StateCommands(StateExport):
                 members.
             on_drift: What to do with values that were changed outside the files since the last apply. Default: revert,
                 but on a shared cluster -y refuses a revert that deletes records or gives back withdrawn access.
+            revert_drift: Revert the drift of this resource, such as topic/orders, whatever --on-drift says.
             strimzi_users: Also read the ACLs and quotas of Strimzi's KafkaUser resources. Credentials are not changed.
         """
         return self._change("state apply", locals())
