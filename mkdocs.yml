@@ -98,8 +98,7 @@ nav:
           - reference/record-copy.md
           - reference/reassignment.md
           - reference/compaction.md
-          - reference/state-acls.md
-          - reference/state-services.md
+          - reference/state-files.md
           - reference/playbooks.md
           - reference/apache-scripts.md
       - Nodes:
