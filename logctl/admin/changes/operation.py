@@ -191,6 +191,8 @@ class Plan(NamedTuple):
         aims = dict(self.aims)  # earlier releases refuse an unknown field of a plan, but ignore an unknown aim
         if (files := self.state_files) and (files.applied or files.forgotten or files.on_drift):
             aims["state_files"] = {"applied": files.applied, "forgotten": files.forgotten, "on_drift": files.on_drift}
+        if files:
+            aims.setdefault("adoptions", [])  # a field of release 0.6.0
         if files and files.chosen_reverts:
             aims["reverted_drift"] = list(files.chosen_reverts)
         if self.assessed_warnings:

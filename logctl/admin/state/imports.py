@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
 from logctl.admin.changes.drift import EXISTENCE, OnDrift
+from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.streams_applications import application_topics
 from logctl.admin.journal.applied import applied_name
@@ -120,6 +121,7 @@ class ApplyFiles(NamedTuple):
             ownership = Ownership(declared, last.entries, locations, self.taken_over)
             asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
             declared = declared._replace(removals=ownership.removals(asked))
+            state = state._replace(hidden_topics=_hidden_topics(session, declared))
         services = self._services(session, declared)
         if last and ownership and services and self.on_drift == OnDrift.KEEP:
             services = self._keeping_drift(session, declared, services, last, ownership)
@@ -168,6 +170,12 @@ class ApplyFiles(NamedTuple):
             return operations
         keeping = self._services(session, declaring_drift(declared, kept, operations.compared))
         return (keeping or ServiceOperations([], [], empty_kind_plan(), []))._replace(compared=operations.compared)
+
+
+def _hidden_topics(session: Session, declared: Declared) -> Mapping[str, LogctlError]:
+    """Return the dropped topics that the cluster refuses to describe. A list of all topics would only omit them."""
+    names = tuple(name for name in declared.left_behind("topics") if not declared.is_unmanaged("topics", name))
+    return observe_topics(session.cluster, SnapshotRequest(names), session.deadline).failures if names else {}
 
 
 def _report_unread(report: KindPlan, declared: Declared, kinds: Iterable[str], error: LogctlError) -> None:

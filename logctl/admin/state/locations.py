@@ -82,6 +82,9 @@ class FileLocations:
         is_known = claim.tree.startswith(REPOSITORY) and any(tree.startswith(REPOSITORY) for tree in self._roots)
         return is_known and claim.tree not in self._roots
 
+    def has_other_parameters(self, claim: Claim) -> bool:
+        return bool(claim.tree) and claim.parameters != self._parameters
+
     def may_be_read(self, claim: Claim) -> bool:
         """Whether an earlier command named the claim's file as this command names a file, and no repository shows that
         the files differ."""

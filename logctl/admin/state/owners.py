@@ -15,7 +15,8 @@ resource is *left behind*: its record stays until the resource is gone, or `unma
 
 A declaration replaces its owner's earlier claim, and the claims of files and owners that have vanished. If that leaves
 other resources to a file that was not read, their claims get this group as their *heir*, and each plan names them until
-that file is applied again. They are never removed without --take-over.
+that file is applied again. A plan also names the resources that another group applied from the paths that the command
+reads. Neither are removed without --take-over.
 """
 
 from __future__ import annotations
@@ -116,13 +117,25 @@ class Ownership:
             path = os.path.normpath(word).replace(os.sep, "/")
             named = {claim for claim in self._names if word == claim.owner or f"/{claim.path}".endswith(f"/{path}")}
             named |= {claim for claim in self._names if claim.path == path}
+            is_other_owner = word not in self._owners
+            named = {
+                claim for claim in named if self._is_within_reach(claim) or (is_other_owner and word == claim.owner)
+            }
             if not named:
                 owners = join_names(sorted({prose(claim.owner) for claim in self._names})) or "none"
                 raise UsageError(
-                    f"--take-over {word}: no apply of such an owner or file is recorded", f"owners: {owners}"
+                    f"--take-over {word}: no apply of such an owner or file is recorded for this repository and these "
+                    "parameters",
+                    f"owners: {owners}",
                 )
             found |= named
         return found
+
+    def _is_within_reach(self, claim: Claim) -> bool:
+        """Whether a path or an owner of these files can mean the claim. Other repositories and other parameters use
+        the same names, so their claims count only if a plan would name them."""
+        is_elsewhere = self._locations.is_in_other_repository(claim) or self._locations.has_other_parameters(claim)
+        return not is_elsewhere or self._may_be_superseded(claim)
 
     def _is_dropped(self, name: str, claim: Claim) -> bool:
         is_unread_access = claim.owner == STRIMZI and not name.startswith("topic/") and not self._declared.reads_users
@@ -218,7 +231,7 @@ class Ownership:
         for claim, names in self._names.items():
             if claim not in self._renewed and self._may_be_superseded(claim):
                 rest = by_file.setdefault((claim.owner, claim.path), [])
-                rest += (name for name in names if name not in self._items and len(self._claims[name]) == 1)
+                rest += (name for name in names if name not in self._items and self._is_in_doubt(name))
         for (owner, path), names in sorted(by_file.items()):
             if names:
                 resources = join_names(sorted(prose(name.replace("/", " ", 1)) for name in names))
@@ -228,8 +241,11 @@ class Ownership:
                     f"--take-over {quote(prose(path or owner))} once, and --prune to remove the resources"
                 )
 
+    def _is_in_doubt(self, name: str) -> bool:
+        return all(map(self._may_be_superseded, self._remaining_claims(name)))
+
     def _may_be_superseded(self, claim: Claim) -> bool:
-        if claim in self._inherited or claim.heir in self._groups:
+        if claim in self._inherited or claim.heir in self._groups or self._locations.is_read(claim):
             return True
         has_same_arguments = self._locations.may_be_read(claim) and bool(claim.source or not self._items)
         return claim.owner in self._owners and (has_same_arguments or self._locations.is_gone(claim))

@@ -45,7 +45,7 @@ from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
 from logctl.client.admin.configs import OF_A_MOVE
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _MATCHES: Final = "the cluster already matches the state files"
 _OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
@@ -91,6 +91,8 @@ class ApplyState(NamedTuple):
     ownership: Ownership | None = None
     on_drift: str | None = None
     reverts: Sequence[str] = ()
+    hidden_topics: Mapping[str, LogctlError] = {}
+    """The dropped topics that the cluster refuses to describe."""
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -172,7 +174,7 @@ class ApplyState(NamedTuple):
         """Return the entries that the apply changes, and the names of those that it removes at its end."""
         removed = {applied_name(resource_of(kind, str(thing))) for part in parts for kind, thing, _ in part.removed}
         existing = {name for part in parts for name in part.still_recorded}
-        unseen = {f"{kind}/{name}" for name in snapshot.failures for kind in ("topic", "user")}
+        unseen = {f"user/{name}" for name in snapshot.failures} | {f"topic/{name}" for name in self.hidden_topics}
         gone = set(ownership.left_behind()) - existing - unseen
         shared = {name for part in parts for name in part.of_others if self.declared.removals.deletes}
         entries = []
@@ -229,7 +231,9 @@ class ApplyState(NamedTuple):
         """Declared or possibly undeclared things that the cluster did not report: their state is not guessed."""
         declared = {str(item.wanted) for item in self.declared.items}
         if self.declared.removals.prunes:
-            declared.update(self.declared.left_behind("topics"), self.declared.left_behind("users"))
+            declared.update(self.declared.left_behind("users"))
+            for failure in self.hidden_topics.values():
+                raise failure
         for name, failure in snapshot.failures.items():
             if name in declared or any(self.declared.claimants(kind, name) for kind in ("topics", "users")):
                 raise failure
@@ -240,6 +244,11 @@ class ApplyState(NamedTuple):
         left_behind = [sentence for part in parts for sentence in part.left_behind]
         unverified = [sentence for part in parts for sentence in part.unverified]
         unverified += self.ownership.doubts() if self.ownership else ()
+        unverified += (
+            f"topic {name} is no longer declared, and cannot be removed: {error.message}; "
+            "to let go of it, name it under `unmanaged`"
+            for name, error in self.hidden_topics.items()
+        )
         of_others = [thing for part in parts for thing in part.of_others.values()] if removals.deletes else []
         if removals.deletes:
             unverified += _uncompared_settings(self.declared, snapshot)

@@ -249,3 +249,36 @@ def test_the_record_of_release_0_7_0_is_pruned_also_after_a_renaming(site):
     site.apply(write(A, "post", ["t"], ["mail", "web"]))
     site.apply(write(A, "post", ["t"], ["web"]), prunes=True)
     assert (site.topics, site.readers) == ({"t": {}}, {"web"})
+
+
+def test_the_rest_of_a_file_that_changed_its_owner_and_its_entries_is_named(site):
+    site.apply(write(A, "mail", ["old"], ["mail"]))
+    text = said(site.apply(write(A, "post", ["new"]), prunes=True))
+    assert ("User:mail" in text, "--take-over" in text, site.deleted) == (True, True, [])
+
+
+@pytest.mark.parametrize("word", ["kafka/b.yaml", "strimzi"])
+def test_take_over_spares_the_equally_named_file_of_another_repository(site, checkout, word):
+    for team in ("mail", "shop"):
+        checkout(team, f"https://example.com/{team}/infra.git")
+        site.apply(write(B, "strimzi", [team, f"{team}-old"]))
+    site.apply(write(A, "strimzi", ["shop"]), prunes=True, take_over=[word])
+    assert site.deleted == ["shop-old"]
+
+
+def test_take_over_spares_what_other_parameters_applied(site):
+    A.parent.mkdir()
+    A.write_text("owner: shop\nparameters: {env: {type: text, description: x}}\ntopics: [{name: '${env}.t'}]")
+    site.apply(A, parameters={"env": "prod"})
+    site.apply(A, parameters={"env": "dev"})
+    site.apply(A, prunes=True, parameters={"env": "dev"}, take_over=[str(A)])
+    assert site.deleted == []
+
+
+def test_a_renamed_repository_is_taken_over(site, checkout):
+    checkout("old", "https://example.com/shop/old.git")
+    site.apply(write(A, "shop", ["a", "old"]))
+    checkout("new", "https://example.com/shop/new.git")
+    assert f"--take-over {A}" in said(site.apply(write(A, "shop", ["a"])))
+    site.apply(A, prunes=True, take_over=[str(A)])
+    assert site.deleted == ["old"]
