@@ -33,7 +33,7 @@ class RepositoryStory:
         self.numbers = itertools.count(10**9)
         self.names = [f"{kind}{number}{suffix}" for kind in ("topic", READER) for number in range(4)]
         self.files, self.history, self.hotfixes = {}, [], {}
-        self.applied_owners, self.was_split = set(), False
+        self.applied_owners, self.may_ask = set(), False
 
     def play(self, jobs, most_commits=1, one_by_one=0.0):
         """`one_by_one` is the share of the jobs that apply each file alone."""
@@ -125,18 +125,19 @@ class RepositoryStory:
         return self.random.sample(paths, len(paths))
 
     def job(self, is_one_by_one=False):
+        """Run the job. It may ask for --take-over only once files were applied alone, or no owner has stayed."""
         paths, declared, before = self.check_out(), self.declared(), self.site.read()
         if any(settings is None and name not in declared for name, settings in self.hotfixes.items()):
             is_one_by_one = False  # only a command that reads the file learns that the revocation was adopted
         print("one by one" if is_one_by_one else "job", [path.stem for path in paths], self.files)
         owners = {owner for owner, _ in self.files.values()}
-        self.was_split |= is_one_by_one
-        may_be_strangers = self.was_split or owners.isdisjoint(self.applied_owners)
+        self.may_ask |= is_one_by_one or bool(self.applied_owners and owners.isdisjoint(self.applied_owners))
+        self.may_ask |= not self.declared()
         self.applied_owners = {owner for owner, entries in self.files.values() if entries}
         for path in paths if is_one_by_one else [self.folder]:
             asked = re.findall(r"--take-over\s+(\S+)", self.site.job(path))
             if asked and not is_one_by_one:
-                assert may_be_strangers, "the job did not recognise its own files"
+                assert self.may_ask, "the job did not recognise its own files"
                 self.site.job(path, asked)
             assert before.keys() & declared.keys() <= self.site.read().keys(), "a declared resource was deleted"
         for name in [name for name in self.hotfixes if name.startswith(READER)]:

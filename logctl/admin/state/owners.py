@@ -25,6 +25,7 @@ import os
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cached_property
+from pathlib import Path
 from shlex import quote
 
 from logctl.admin.changes.drift import EXISTENCE
@@ -62,6 +63,7 @@ class Ownership:
     ) -> None:
         self._declared, self._entries, self._locations = declared, entries, locations or FileLocations()
         self._owners = {owner.name for owner in declared.owners}
+        self._positions: dict[Path, dict[str, str]] = {}
         self._items: dict[str, list[Item]] = {}
         for item in (*declared.items, *declared.repeated_acls):
             self._items.setdefault(name_of(item), []).append(item)
@@ -179,9 +181,22 @@ class Ownership:
         entry, wanted = self._entries.get(name), self._items[name][0].wanted
         if entry is None or not self._claims[name] or (isinstance(wanted, DeclaredUser) and not wanted.mechanisms):
             return frozenset()
-        if self._claims[name][0] in self._remaining_claims(name):  # another owner has declared these fields
-            return frozenset()
-        return frozenset((*entry.declared, *entry.dropped))
+        claim = self._claims[name][0]
+        is_of_other_owner = claim in self._remaining_claims(name) and not self._has_left_file(name, claim)
+        return frozenset() if is_of_other_owner else frozenset((*entry.declared, *entry.dropped))
+
+    def _has_left_file(self, name: str, claim: Claim) -> bool:
+        """Whether the claim's file is in this tree, and declares only other resources."""
+        file = self._locations.local_file(claim)
+        positions = self._positions_in(file) if file else {}
+        return bool(positions) and name not in positions
+
+    def _positions_in(self, file: Path) -> dict[str, str]:
+        """Return where a file declares each resource; nothing for a file that is missing or invalid."""
+        if file not in self._positions:
+            items = items_if_valid(str(file), self._declared.parameters) if file.is_file() else []
+            self._positions[file] = {name_of(item): item.where for item in items}
+        return self._positions[file]
 
     def _holder(self, name: str) -> str:
         """Return which other file declares a resource that these files do not, as a clause; else ''."""
@@ -205,8 +220,7 @@ class Ownership:
         renewed = set(map(self._locations.local_file, self._renewed))
         found: dict[str, str] = {}
         for file in sorted({*filter(None, recorded), *self._locations.unread_siblings()} - renewed):
-            items = items_if_valid(str(file), self._declared.parameters) if file.is_file() else []
-            positions = {name_of(item): item.where for item in items}
+            positions = self._positions_in(file)
             others = positions.keys() - self._left_behind.keys()
             if 2 * len(others & self._items.keys()) <= len(others):
                 found |= positions

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from support.fakes.state_site import StateSite, write
 
+from logctl.admin.journal.applied import applied_from
 from logctl.common.errors import UsageError
 
 RETENTION = "retention.ms"
@@ -282,3 +283,24 @@ def test_a_renamed_repository_is_taken_over(site, checkout):
     assert f"--take-over {A}" in said(site.apply(write(A, "shop", ["a"])))
     site.apply(A, prunes=True, take_over=[str(A)])
     assert site.deleted == ["old"]
+
+
+@pytest.mark.parametrize(("still_in_a", "settings"), [(["a"], {}), (["a", "t"], {RETENTION: "1"})])
+def test_a_setting_that_is_dropped_on_the_way_to_another_owner_is_pruned(site, still_in_a, settings):
+    site.apply(write(A, "shop", {"a": None, "t": {RETENTION: "1"}}))
+    write(A, "shop", still_in_a)
+    site.apply(write(B, "mail", ["t"]), prunes=True)
+    assert site.topics["t"] == settings
+
+
+def test_entries_as_release_0_7_0_stored_them_are_pruned_and_keep_drift(site):
+    values = {"exists": "true", RETENTION: "1000000", "segment.ms": "2000000"}
+    claim = {"owner": "shop", "file": "a.yaml", "source": "7b56a5", "other_owners": {}, "unconfirmed": {}}
+    for entry in (
+        {"name": "topic/t", "values": values, "is_complete": True, "declared": [*values]},
+        {"name": "topic/old", "values": {"exists": "true"}, "is_complete": False, "declared": ["exists"]},
+    ):
+        site.entries[entry["name"]] = applied_from(entry | claim)
+    site.topics = {"t": {RETENTION: "9", "segment.ms": "2000000"}, "old": {}}
+    site.apply(write(A, "shop", {"t": {RETENTION: "1000000"}}).parent, prunes=True)
+    assert site.topics == {"t": {RETENTION: "9"}}
