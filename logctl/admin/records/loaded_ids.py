@@ -5,20 +5,18 @@ An id has a meaning only in the registry that assigned it, so the ids of an expo
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Final, NamedTuple
 from uuid import UUID
 
 from logctl.admin.contexts.session import Session
-from logctl.client.deadline import Deadline
+from logctl.admin.records.registry_look_up import look_up
 from logctl.common.errors import LogctlError
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.wire.records import NewRecord
 
 if TYPE_CHECKING:
     from logctl.schemas.registry_client import SchemaRegistryClient
-    from logctl.security.http_json import JsonService
 
 _IDS_MAX: Final = 20
 _LOOK_UP_S: Final = 3.0
@@ -68,8 +66,7 @@ class LoadedIds:
                 return
 
     def _ask(self, use: _Use, payload: bytes, source_topic: str) -> str:
-        """Return the fault of an id, or '', and set `_obstacle` if there is no answer. A thread asks, because a
-        deadline limits neither name resolution nor a login."""
+        """Return the fault of an id, or '', and set `_obstacle` if there is no answer."""
         from logctl.admin.records.record_view import find_registry
 
         try:
@@ -77,27 +74,10 @@ class LoadedIds:
         except LogctlError as error:
             self._obstacle = error.message
             return ""
-        if service is None:
-            self._obstacle = "no schema registry is known; --registry URL names the target's registry"
-            return ""
-        answers: list[tuple[str, str]] = []
-
-        def ask(service: JsonService) -> None:
-            from logctl.schemas.registry_client import SchemaRegistryClient
-
-            try:
-                registry = SchemaRegistryClient(service, Deadline(_LOOK_UP_S))
-                answers.append((_fault(registry, use, payload, self._topic, source_topic), ""))
-            except (LogctlError, OSError) as error:
-                answers.append(("", error.message if isinstance(error, LogctlError) else str(error)))
-            finally:
-                service.close()
-
-        thread = threading.Thread(target=ask, args=(service,), name="schema id look-up", daemon=True)
-        thread.start()
-        thread.join(_LOOK_UP_S)
-        fault, self._obstacle = answers[0] if answers else ("", "the schema registry did not answer in time")
-        return fault
+        fault, self._obstacle = look_up(
+            lambda: service, lambda registry: _fault(registry, use, payload, self._topic, source_topic), _LOOK_UP_S
+        )
+        return fault or ""
 
 
 def _use_of(record: NewRecord, part: str) -> tuple[_Use, bytes] | None:

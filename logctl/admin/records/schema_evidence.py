@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import threading
-from contextlib import suppress
 from typing import Final
 
 from logctl.admin.contexts.session import SILENT, Session
 from logctl.admin.records.key_placement import newest_records
+from logctl.admin.records.registry_look_up import look_up
 from logctl.client.deadline import Deadline
-from logctl.common.errors import LogctlError
 from logctl.schemas.codecs.id_headers import may_have_schema_id
 
 _LOOK_UP_S: Final = 0.5
@@ -40,26 +38,9 @@ def missing_id_warning(session: Session, topic: str) -> str:
 
 
 def _has_subject(session: Session, subject: str) -> bool:
-    """Return whether a known registry confirms the subject in time. A thread asks, because a deadline limits neither
-    name resolution nor a login."""
+    """Return whether a known registry confirms the subject in time."""
     from logctl.admin.records.record_view import find_registry
 
-    found = threading.Event()
-
-    def ask() -> None:
-        with suppress(LogctlError, OSError):
-            service = find_registry(session._replace(front_end=SILENT, services={}))
-            if service is None:
-                return
-            from logctl.schemas.registry_client import SchemaRegistryClient
-
-            try:
-                if SchemaRegistryClient(service, Deadline(_LOOK_UP_S)).version(subject, -1) is not None:
-                    found.set()
-            finally:
-                service.close()
-
-    thread = threading.Thread(target=ask, name="look-up of a subject", daemon=True)
-    thread.start()
-    thread.join(_LOOK_UP_S)
-    return found.is_set()
+    silent = session._replace(front_end=SILENT, services={})
+    version, _ = look_up(lambda: find_registry(silent), lambda registry: registry.version(subject, -1), _LOOK_UP_S)
+    return version is not None
