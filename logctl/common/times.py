@@ -14,6 +14,7 @@ _EPOCH_MS: Final = r"@[0-9]+|[0-9]{13,}"
 _SHORT_AGE: Final = r"[0-9]{1,7}(\.[0-9]*)?"
 _SHORT_MS: Final = r"(?!20[0-9]{6}$)[0-9]+"  # 20260131 is a date
 _TIME_OF_DAY: Final = r"([01]?[0-9]|2[0-3]):([0-5][0-9])(?::([0-5][0-9]))?(?:Z|([-+])([01][0-9]):?([0-5][0-9]))?"
+_NAMED_DAY: Final = r"(today|yesterday)( [0-9].*)?"
 _DAY_MS: Final = 86_400_000
 _LARGEST_ZONE_OFFSET_MS: Final = 14 * 3_600_000
 
@@ -32,16 +33,16 @@ def parse_time_ms(
 ) -> int:
     """Return a time in milliseconds since 1970. Raises UsageError.
 
-    The forms are 'now'; ISO 8601; a time of day, which means its latest occurrence; an age such as '10m' or '10m ago';
-    seconds since 1970, with ten digits; and milliseconds since 1970, with 13 digits or after '@'. A time without a zone
-    is in UTC, as in Apache's tools.
+    The forms are 'now'; ISO 8601, also with 'today' or 'yesterday' as the date; a time of day, which means its latest
+    occurrence; an age such as '10m' or '10m ago'; seconds since 1970, with ten digits; and milliseconds since 1970,
+    with 13 digits or after '@'. A time without a zone is in UTC, as in Apache's tools.
 
     `or_else`: what may be written in this place besides. `expects_past`: refuse a date and time without a zone that has
     passed somewhere, but not in UTC. `short_number`: whether another number without a unit is an age in seconds or
     milliseconds since 1970; by default it is refused.
     """
-    word = text.strip()
     present_ms = round(time.time() * 1000) if present_ms is None else present_ms
+    word = with_date(text.strip(), present_ms)
     if word == "now":
         return present_ms
     if seconds := re.fullmatch(_EPOCH_SECONDS, word):
@@ -59,6 +60,19 @@ def parse_time_ms(
     if age_ms is not None:
         return max(0, round(present_ms - age_ms))  # negative timestamps have other meanings in ListOffsets
     return _iso_time_ms(word, or_else, present_ms if expects_past else None)
+
+
+def names_day(text: str) -> bool:
+    """Return whether a time has 'today' or 'yesterday' in place of a date."""
+    return re.fullmatch(_NAMED_DAY, text.strip()) is not None
+
+
+def with_date(word: str, present_ms: int) -> str:
+    """Return a time with the date in UTC in place of 'today' or 'yesterday', and any other text unchanged."""
+    if (named := re.fullmatch(_NAMED_DAY, word)) is None:
+        return word
+    day_ms = present_ms - _DAY_MS if named[1] == "yesterday" else present_ms
+    return time.strftime("%Y-%m-%d", time.gmtime(day_ms // 1000)) + (named[2] or "")
 
 
 def _iso_time_ms(word: str, or_else: str, passed_by_ms: int | None) -> int:

@@ -38,19 +38,27 @@ class KeySearchResult(NamedTuple):
 
 
 def key_bytes(key: Secret, key_format: str) -> bytes:
-    """Return the key as producers write it, or its JSON for SCHEMA. Raises UsageError, without quoting the key."""
+    """Return the key as producers write it, or its JSON for SCHEMA, where a text without quotes may stand for a string.
+    Raises UsageError, without quoting the key."""
     from logctl.admin.records.drafts import as_bytes
 
     try:
         return as_bytes(key.reveal(), key_format, "the key") or b""
     except UsageError:
+        if key_format == SCHEMA and _is_bare_text(key):
+            return json.dumps(key.reveal()).encode()
         form = "JSON" if key_format == SCHEMA else key_format
         raise UsageError(f"the key is not valid {form}", "check the key and its format") from None
 
 
+def _is_bare_text(key: Secret) -> bool:
+    return key.reveal().lstrip()[:1] not in ("", '"', "{", "[")
+
+
 def key_test(session: Session, key: Secret, key_format: str) -> KeyTest:
     """Return the test whether a record's key is this key. With SCHEMA, keys are compared as decoded JSON, and a key
-    that cannot be decoded raises UsageError, because it may be this key."""
+    that cannot be decoded raises UsageError, because it may be this key. A string also matches by its text; such a
+    text that is no JSON is refused for other keys, which it could never match."""
     wanted = key_bytes(key, key_format)
     if key_format != SCHEMA:
         return lambda data: data == wanted
@@ -60,12 +68,19 @@ def key_test(session: Session, key: Secret, key_format: str) -> KeyTest:
     schemas, document = RecordSchemas(), json.loads(wanted)
     schemas.use_registry(find_registry(session), session.timeout_s)
 
+    text = key.reveal() if _is_bare_text(key) else None
+
     def is_key(data: bytes) -> bool:
         try:
-            return bool(json.loads(schemas.decode(data)) == document)
+            decoded = json.loads(schemas.decode(data))
         except ValueError as error:
             hint = "check the schema registry, or give the key's bytes in the format hex"
             raise UsageError(f"a key of the topic cannot be decoded with a schema: {error}", hint) from None
+        if isinstance(decoded, str):
+            return decoded in (document, text)
+        if text is not None and document == text:
+            raise UsageError("the key is not valid JSON, and the topic's keys are no strings", "give the key as JSON")
+        return bool(decoded == document)
 
     return is_key
 

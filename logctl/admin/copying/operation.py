@@ -249,6 +249,7 @@ class CopyRecords(NamedTuple):
         planned_ms = now_ms()
         filters = self._scanned(session, source, selection, planned_ms)
         searched = filters.description if filters else ""
+        warnings += [filters.mask_note] if filters and filters.mask_note else []
         if selection.origins:
             selection.leave_out(
                 checks.origin_obstacles(session, selection.origins, self.source if is_same_cluster else None)
@@ -260,9 +261,9 @@ class CopyRecords(NamedTuple):
         names = [self.target] if self.target else sorted(selection.origins)
         if not selection.spans or (selection.count == 0 and not (self.group or selection.unexamined)):
             which = f"that is new to group {self.group}" if self.group else "that the range and the filters select"
-            notes = (
-                f"topic {self.source} has no committed record {which}" + f"; searched for {searched}" * bool(searched),
-            )
+            advice = filters.no_match_advice() if filters else ""
+            details = f"; searched for {searched}" * bool(searched) + f"; {advice}" * bool(advice)
+            notes = (f"topic {self.source} has no committed record {which}{details}",)
             warnings += [filters.binary_warning] if filters and filters.binary_warning else []
             return Plan(f"copy records of topic {self.source}", notes=notes, warnings=tuple(warnings))
         warnings += passed_warnings(session, source, selection, self.group, self.given)

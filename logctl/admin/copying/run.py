@@ -39,7 +39,7 @@ from logctl.admin.copying.progress import CopyProgress, read_progress, save_prog
 from logctl.admin.copying.source import committed_reader, refuse_cancelled, selection_of, source_session
 from logctl.admin.copying.writer import CopyWriter
 from logctl.admin.listings.wording import counted
-from logctl.admin.records.selection import FORMAT_ADVICE, UnexaminedRecords
+from logctl.admin.records.selection import FORMAT_ADVICE, RecordSelection, UnexaminedRecords
 from logctl.admin.restoring.interim import limit_of
 from logctl.client.admin.groups import delete_group
 from logctl.client.admin.offsets import alter_offsets, stable_offsets
@@ -83,6 +83,7 @@ class _CopyRun:
         self._unexamined: list[tuple[int, int, str]] = []
         self._expired: list[tuple[int, int, int]] = []
         self._transaction: TransactionalProducer | None = None
+        self._selection: RecordSelection | None = None
         self._count = 0
         self._age = Deadline(_COMMIT_S)
 
@@ -206,7 +207,8 @@ class _CopyRun:
         copy, source = self._copy, self._source
         settings = known_settings(self._session, copy["targets"])
         limits = {name: limit_of(known.values, "max.message.bytes") for name, known in settings.items()}
-        maker = ChunkMaker(copy, selection_of(source, copy), limits, writer.pace)
+        self._selection = selection_of(source, copy)
+        maker = ChunkMaker(copy, self._selection, limits, writer.pace)
         reader = committed_reader(
             source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
         )
@@ -328,6 +330,9 @@ class _CopyRun:
             searched = copy.get("searched") or "the filters"
             is_empty = not (self._count or earlier)
             parts.append(f"no record matches {searched}" if is_empty else f"searched for {searched}")
+            if self._selection is not None:
+                advice = self._selection.no_match_advice() if is_empty else ""
+                parts += filter(None, (self._selection.mask_note, advice))
             parts.append(f"offsets read: {spans_text(copy)}")
             if copy["group"]:
                 parts.append(f"group {copy['group']} has also moved past the records that do not match")

@@ -28,6 +28,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.records.masked_record import MaskedRecord
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.search_terms import Unexamined
 from logctl.client.consuming.abort_watch import AbortWatch
@@ -171,6 +172,7 @@ class TopicScan(NamedTuple):
             key = prepared.key if record.key != stored.key or _MASK in (prepared.key or b"") else stored.key
             value = prepared.value if record.value != stored.value or _MASK in (prepared.value or b"") else stored.value
             record = record._replace(key=key, value=value)
+            record = record if record == stored else MaskedRecord(*record)
         return BrowsedRecord(partition, record, _size_bytes(stored), is_masked=record != stored, decoded=prepared)
 
     def consumer(self, stop: Position | None = END, at_most: int | None = None) -> Consumer:

@@ -5,8 +5,8 @@ are joined by commas.
 
 The last column, `exact`, is empty where the plain reading is right: an empty key is null, all other cells are text, and
 headers are split at commas. Otherwise `exact` is a JSON object with fields of a JSON record (see `text`): the markers
-of encodings and schemas, `"value": null`, `"key": ""`, or the list of headers. Two fields are its own: "json" lists the
-cells that hold a JSON document, and "null" is the text that stands for null in the row's cells.
+of encodings and schemas, `"value": null`, `"key": ""`, "masked", or the list of headers. Two fields are its own: "json"
+lists the cells that hold a JSON document, and "null" is the text that stands for null in the row's cells.
 """
 
 from __future__ import annotations
@@ -44,6 +44,8 @@ def as_csv(null: bytes, forms: text.Forms) -> text.Writer:
             exact["headers"] = listed
         if null_text and (None in (record.key, record.value) or any(data is None for _, data in record.headers)):
             exact["null"] = null_text
+        if getattr(record, "is_masked", False):
+            exact["masked"] = True
         numbers = str(partition), str(record.offset), iso_time(record.timestamp)
         counts = (str(record.delivery_count),) if isinstance(record, text.CountedRecord) else ()
         last = json.dumps(exact, separators=(",", ":")) if exact else ""
@@ -63,6 +65,8 @@ def _part_cell(name: str, data: bytes | None, form: str, null: str, exact: dict[
         if name == "value" or null:
             exact[name] = None
         return null
+    if isinstance(data, text.MaskedPayload) and data.reversible is not None:
+        data = text.MaskedPayload(data.reversible() or data)  # the text for display has Avro's bytes in another form
     encoding = form if form in ("hex", "base64") else ""
     try:
         cell = text.in_form(data, form).decode()

@@ -3,6 +3,7 @@
 Shell patterns must match the whole of a key or header value, regular expressions anywhere in it. Bytes that are not
 UTF-8 take part as they are: each stands for a character that matches '?' and '.' and nothing else.
 A regular expression also sees a key or value without needless escapes of JSON, and as its schema decodes it.
+A key or value that was decoded to a JSON string matches by its text, and also with its quotes.
 
 A filter raises Unexamined for a key or value that should have been decoded and is not plain text, unless another filter
 rules the record out.
@@ -10,9 +11,9 @@ rules the record out.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.records.decoding import PayloadDecoder, UndecodedText, is_text
@@ -21,7 +22,7 @@ from logctl.admin.records.number_headers import readable_header
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined
-from logctl.admin.records.text import Undecodable
+from logctl.admin.records.text import DecodedJson, Undecodable
 from logctl.common.errors import UsageError
 from logctl.common.patterns import regex_hint, text_expression, text_matcher
 from logctl.common.regex_spelling import looks_like_regex, must_be_regex, shell_spelling
@@ -65,7 +66,7 @@ class Filters(NamedTuple):
             if self.inverted:
                 raise UsageError("--invert needs a record filter", "filter by --key, --grep, --header or --tombstones")
             return None
-        test = tests[0] if len(tests) == 1 else partial(_all_hold, tests)
+        test = tests[0] if len(tests) == 1 else combined(tests, deciding=False)
         return (lambda record: not test(record)) if self.inverted else test
 
     def tree(self) -> Term | None:
@@ -133,17 +134,22 @@ class Filters(NamedTuple):
             yield self.search
 
 
-def _all_hold(tests: Sequence[Keep], record: Record) -> bool:
-    doubt = None
-    for test in tests:
-        try:
-            if not test(record):
-                return False
-        except Unexamined as error:
-            doubt = doubt or error
-    if doubt is not None:
-        raise doubt
-    return True
+def combined(tests: Sequence[Keep], *, deciding: bool) -> Keep:
+    """Return the test that gives `deciding` as soon as one of the tests does, even if another cannot be made."""
+
+    def test(record: Record) -> bool:
+        doubt = None
+        for inner in tests:
+            try:
+                if inner(record) == deciding:
+                    return deciding
+            except Unexamined as error:
+                doubt = doubt or error
+        if doubt is not None:
+            raise doubt
+        return not deciding
+
+    return test
 
 
 def _pattern_term(name: str, field: RecordField, pattern: str) -> FieldTerm:
@@ -188,13 +194,19 @@ def check_decoded(data: bytes | None, part: str) -> None:
         raise Unexamined(f"the {part} was not decoded: {data.reason}")
 
 
-def _examined_text(data: bytes, part: str) -> str:
-    check_decoded(data, part)
-    return data.decode("utf-8", "surrogateescape")
+def string_of(data: bytes | None) -> str | None:
+    """Return the text of a key or value that was decoded to a JSON string; None for any other."""
+    return json.loads(data) if isinstance(data, DecodedJson) and data[:1] == b'"' else None
 
 
 def _of_key(matches: Matches) -> Keep:
-    return lambda record: record.key is not None and bool(matches(_examined_text(record.key, KEY)))
+    def test(record: Record) -> bool:
+        if (key := record.key) is None:
+            return False
+        check_decoded(key, KEY)
+        return bool(matches(matched_text(key)) or ((text := string_of(key)) is not None and matches(text)))
+
+    return test
 
 
 def regex_test(matches: Matches, part: str, decoder: PayloadDecoder) -> Keep:
@@ -205,12 +217,13 @@ def regex_test(matches: Matches, part: str, decoder: PayloadDecoder) -> Keep:
         if (data := getattr(record, part)) is None:
             return False
         check_decoded(data, part)
-        if any(map(matches, stored_texts(data))):
+        if any(map(matches, stored_texts(data))) or ((text := string_of(data)) is not None and matches(text)):
             return True
         if not decoder.has_schema(data := getattr(decoder.described(record), part)):
             return False
         try:
-            return bool(matches(decoder.printed(data)))
+            printed = decoder.printed(data)
+            return bool(matches(printed) or (printed[:1] == '"' and matches(json.loads(printed))))
         except SchemaUnavailable as error:
             raise error.cause from None
         except ValueError as error:

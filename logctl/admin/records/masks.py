@@ -21,6 +21,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from logctl.admin.records.json_path import JsonPath
+from logctl.admin.records.masked_record import MaskedRecord
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField, parse_field
 from logctl.admin.records.text import DecodedJson, MaskedPayload
 from logctl.common.errors import UsageError
@@ -66,7 +67,8 @@ def parse_masks(
             for part, stored, shown in ((KEY, record.key, shown_key), (VALUE, record.value, shown_value)):
                 kept = kept if shown is stored else with_id_header(kept, part, None)  # masked data has no schema
             kept = tuple((name, _hidden(data) if is_masked(name) else data) for name, data in kept)
-        return record._replace(key=shown_key, value=shown_value, headers=kept)
+        shown_record = record._replace(key=shown_key, value=shown_value, headers=kept)
+        return shown_record if shown_record == record else MaskedRecord(*shown_record)
 
     return masked
 

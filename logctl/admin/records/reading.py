@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Collection, Iterable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.contexts.record_settings import listed_words, record_settings
@@ -16,10 +17,19 @@ from logctl.admin.records.compared_documents import under_masks
 from logctl.admin.records.decoding import UndecodedText, is_text
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
-from logctl.admin.records.masks import MASK, has_field_rules, masked_paths
+from logctl.admin.records.masked_record import MaskedRecord
+from logctl.admin.records.masks import MASK, has_field_rules, masked_fields, masked_paths
 from logctl.admin.records.record_view import REGISTRY_KIND, find_registry, record_view
 from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable, identified
-from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes, Forms, MaskedPayload, Undecodable
+from logctl.admin.records.text import (
+    DecodedJson,
+    DecodedNumber,
+    DescribedBytes,
+    Forms,
+    MaskedPayload,
+    Undecodable,
+    json_of,
+)
 from logctl.admin.records.topic_formats import BY_ID, FORMAT_PROPERTY, TopicFormat, formats_of, schema_file_of
 from logctl.common.errors import LogctlError, UsageError
 from logctl.schemas.codecs.id_headers import id_header, may_have_schema_id
@@ -142,10 +152,22 @@ class RecordReading:
         for part, paths in self._masked_paths.items():
             unmasked = getattr(self.decoder.described(record), part)
             shown[part] = under_masks(shown[part], unmasked, part, paths, self.decoder)
+            if isinstance(shown[part], MaskedPayload) and shown[part] != _MASK:
+                shown[part].reversible = partial(self._reversible, unmasked, part)
         for part, is_set_with_masks in guarded.items():
             if _may_hold_masked_data(getattr(stored, part), getattr(record, part), is_set_with_masks):
                 shown[part] = _MASK
-        return masked._replace(**shown)
+        return (MaskedRecord(*masked) if _MASK in shown.values() else masked)._replace(**shown)
+
+    def _reversible(self, unmasked: bytes, part: str) -> bytes | None:
+        """Return the masked JSON as --decode prints it; None for data that can be decoded only for display."""
+        try:
+            document = self.schemas.decode(unmasked).document
+        except SchemaUnavailable as error:
+            raise error.cause from None
+        except ValueError:
+            return None
+        return json_of(masked_fields(document, self._masked_paths[part], False)[0])
 
     def require_registry(self, stored: Record, prepared: Record, parts: Iterable[str]) -> None:
         """Raise the registry's error if one of these parts has a schema id, and was left undecoded or masked whole

@@ -27,7 +27,7 @@ import json
 import operator
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime
 from decimal import Decimal, InvalidOperation
 from itertools import chain
@@ -36,7 +36,16 @@ from typing import Any, Final
 from logctl.admin.listings.units import iso_time
 from logctl.admin.records.compared_documents import compared_document
 from logctl.admin.records.decoding import PayloadDecoder, is_text
-from logctl.admin.records.filters import LONG_BYTES, NO_SCHEMAS, Keep, check_decoded, matched_text, regex_test
+from logctl.admin.records.filters import (
+    LONG_BYTES,
+    NO_SCHEMAS,
+    Keep,
+    check_decoded,
+    combined,
+    matched_text,
+    regex_test,
+    string_of,
+)
 from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern, printed_texts, stored_texts
 from logctl.admin.records.number_headers import readable_header, readable_headers
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
@@ -199,9 +208,17 @@ class _Documents:
             return _NO_DOCUMENT
 
 
+def searched_document(record: Record, part: str, decoder: PayloadDecoder) -> Any:
+    """Return the document in which a search compares the fields of a key or value; None if there are no fields. Raises
+    Unexamined and SchemaUnavailable."""
+    data = getattr(decoder.described(record), part)
+    document = None if data is None else _Documents(decoder).compared(data, part)
+    return None if document is _NO_DOCUMENT else document
+
+
 def _test_of(term: Term, documents: _Documents) -> Keep:
     if isinstance(term, AllOf | AnyOf):
-        return _combined([_test_of(inner, documents) for inner in term.terms], deciding=isinstance(term, AnyOf))
+        return combined([_test_of(inner, documents) for inner in term.terms], deciding=isinstance(term, AnyOf))
     if isinstance(term, Negation):
         negated = _test_of(term.term, documents)
         return lambda record: not negated(record)
@@ -212,24 +229,6 @@ def _test_of(term: Term, documents: _Documents) -> Keep:
     if isinstance(term, TimestampTerm):
         return _timed(term)
     return _compared(term, documents)
-
-
-def _combined(tests: Sequence[Keep], *, deciding: bool) -> Keep:
-    """Return the test that gives `deciding` as soon as one of the tests does, even if another cannot be made."""
-
-    def test(record: Record) -> bool:
-        doubt = None
-        for inner in tests:
-            try:
-                if inner(record) == deciding:
-                    return deciding
-            except Unexamined as error:
-                doubt = error
-        if doubt is not None:
-            raise doubt
-        return not deciding
-
-    return test
 
 
 def _anywhere(finds: Keep, documents: _Documents) -> Keep:
@@ -253,7 +252,7 @@ def _matching(pattern: re.Pattern[str], decoder: PayloadDecoder) -> Keep:
         if data is None:
             return False
         texts = chain(stored_texts(data), decoded_texts(data, decoder), printed_texts(data, decoder))
-        return any(map(pattern.search, texts))
+        return any(map(pattern.search, texts)) or ((text := string_of(data)) is not None and bool(pattern.search(text)))
 
     return lambda record: (
         is_in(record.key) or is_in(record.value) or any(is_in(data) for _, data in readable_headers(record.headers))
@@ -294,7 +293,10 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
         if path is None:
             if term.operand:
                 check_decoded(data, field.part)
-            return holds(None if data is None else matched_text(data))
+            if (text := string_of(data)) is None:
+                return holds(None if data is None else matched_text(data))
+            spellings = (text,) if term.sign in ORDERS else (text, matched_text(data))
+            return (all if term.sign == "!=" else any)(map(holds, spellings))
         if data is None or (document := document_of(data, field.part)) is _NO_DOCUMENT:
             return False
         return any(map(holds, path.found(document)))

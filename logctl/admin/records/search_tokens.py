@@ -10,7 +10,7 @@ from typing import Final, Literal, NamedTuple
 from logctl.admin.records.record_fields import parse_field
 from logctl.admin.records.search_terms import FieldTerm, Negation, RegexTerm, Term, TextTerm, TimestampTerm
 from logctl.common.errors import UsageError
-from logctl.common.times import parse_time_ms
+from logctl.common.times import parse_time_ms, with_date
 
 STRING: Final = r'"(?:[^"\\]|\\.)*+"'
 ORDERS: Final = ("<", "<=", ">", ">=")
@@ -221,6 +221,7 @@ def _bound(search: SearchText, position: int, sign: str, operand: str, *, takes_
     """Return the sign and the time of an order. A date stands for its whole day. `takes_numbers`: the operand can only
     be a time; otherwise '5m' may be a size or a duration."""
     hint = "compare with a number, a time such as 2026-01-31T12:00Z, or an age such as '2h ago'"
+    operand = with_date(operand, search.now_ms)
     if not (takes_numbers or _DATE.match(operand) or operand == "now" or operand.endswith(" ago")):
         raise search.fault(position, f"{operand!r} is not a number or a time", hint)
     try:

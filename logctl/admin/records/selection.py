@@ -6,7 +6,7 @@ filters swaps only matches and misses.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
@@ -14,7 +14,9 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.records.decoding import is_text
 from logctl.admin.records.fast_search import prefilter
 from logctl.admin.records.filters import LONG_BYTES, Filters, Keep
+from logctl.admin.records.missing_fields import FieldSample
 from logctl.admin.records.number_headers import readable_header
+from logctl.admin.records.record_fields import parse_field
 from logctl.admin.records.search import parse_search
 from logctl.admin.records.search_terms import FieldTerm, RegexTerm, Term, TextTerm, simple_terms
 from logctl.admin.records.text import DecodedJson, Undecodable
@@ -46,7 +48,8 @@ class RecordSelection:
 
     `keep` tests a prepared record, and raises as `selected`; None without filters. `tree`: all filters and the search
     as one term. `description`: the same in words. `binary_finding`: a warning and its advice, once `keep` has looked
-    for a text in a binary key, value or header that no schema or format has decoded."""
+    for a text in a binary key, value or header that no schema or format has decoded. `mask_note`: says which
+    masks hide data from the filters; may be empty."""
 
     def __init__(
         self,
@@ -69,6 +72,10 @@ class RecordSelection:
         self._text_headers = frozenset(_headers_read_as_text(self.tree))
         if self.keep is not None and (self._text_parts or self._text_headers):
             self.keep = partial(self._keep_noting_binary, self.keep)
+        self._sample = FieldSample(self.tree, reading.decoder)
+        if self.keep is not None and self._sample.terms:
+            self.keep = partial(self._keep_sampling, self.keep)
+        self.mask_note = _mask_note(self.tree, reading.settings.masks)
         self.description = self.filters.description()
         is_masked = reading.masked is not None
         decoding = self.tree if is_masked else self.filters._replace(key=None).tree()  # --key needs no schema
@@ -77,6 +84,16 @@ class RecordSelection:
     @property
     def binary_warning(self) -> str:
         return "; ".join(self.binary_finding or ())
+
+    def no_match_advice(self) -> str:
+        """Return the probable mistakes in filters that matched no record, or ''."""
+        if self.filters.inverted:
+            return ""
+        return "; ".join(filter(None, (self._sample.advice(), self.search.hint if self.search else "")))
+
+    def _keep_sampling(self, keep: Keep, record: Record) -> bool:
+        self._sample.offer(record)
+        return keep(record)
 
     def _keep_noting_binary(self, keep: Keep, record: Record) -> bool:
         self._note_binary(record)
@@ -114,11 +131,15 @@ class RecordSelection:
     @cached_property
     def _prefilter(self) -> Prefilter | None:
         flagged = prefilter(self.tree, self.reading.decoder)
-        if flagged is None or not (self._text_parts or self._text_headers):
+        if flagged is None or not (self._text_parts or self._text_headers or self._sample.terms):
             return flagged
 
-        def noting_binary(rows: RecordRows) -> Flags:
+        def sampling(rows: RecordRows) -> Flags:
             flags = flagged(rows)
+            if self._sample.terms:
+                self._sample.offer_rows(rows, (~flags).nonzero()[0])
+            if not (self._text_parts or self._text_headers):
+                return flags
             from logctl.admin.records.row_literals import RequiredTexts
 
             with_headers = (RequiredTexts([name]).rows(rows) & ~flags for name in self._text_headers)
@@ -127,12 +148,24 @@ class RecordSelection:
                     self._note_binary(record)
             return flags
 
-        return noting_binary
+        return sampling
 
     def selected(self, topic: str, stored: Record) -> Record | None:
         """Return the prepared record if it matches, else None. Raises Unexamined, and the registry's errors."""
         record = self.prepared(topic, stored)
         return record if self.keep is None or self.keep(record) else None
+
+
+def _mask_note(tree: Term | None, masks: Iterable[str]) -> str:
+    """Return the sentence about the masking rules for the parts of a record that the terms read, or ''."""
+    parts: set[str] = set()
+    for term in simple_terms(tree):
+        if isinstance(term, TextTerm | RegexTerm):
+            parts.update(("key", "value", "header"))
+        elif isinstance(term, FieldTerm) and (term.operand or term.field.path is not None):
+            parts.add(term.field.part)
+    rules = [rule for rule in masks if parse_field(rule).part in parts]
+    return f"masked parts were not searched ({' '.join(rules)})" if rules else ""
 
 
 def _parts_read_as_text(tree: Term | None) -> Iterator[tuple[str, bool]]:

@@ -15,6 +15,7 @@ likewise a key. Beside a schema id, null is an encoded null and no tombstone. "v
 document in Avro's own JSON encoding. "value_needs_schema": true stands in place of the id where a schema file decoded
 the value or a mask changed the value. Such a line is read back only with a schema. The encodings "msgpack" and "cbor"
 stand beside a document, and "display" beside a document from which the stored data cannot be made again.
+"masked": true marks a record that a masking rule has changed.
 """
 
 from __future__ import annotations
@@ -55,9 +56,10 @@ class DecodedJson(bytes):
 
 
 class MaskedPayload(bytes):
-    """The text that masks left of a key or value that has a schema."""
+    """The text that masks left of a key or value that has a schema. `reversible` returns the text for an encoder."""
 
     needs_schema = True
+    reversible: Callable[[], bytes | None] | None = None
 
 
 class DescribedBytes(bytes):
@@ -105,12 +107,12 @@ class ExactBytes(bytes):
 class CountedRecord(Record):
     """A record that a share group has delivered `delivery_count` times."""
 
-    delivery_count = 0
+    delivery_count, is_masked = 0, False
 
     @classmethod
     def of(cls, record: Record, delivery_count: int) -> CountedRecord:
         counted = cls(*record)
-        counted.delivery_count = delivery_count
+        counted.delivery_count, counted.is_masked = delivery_count, getattr(record, "is_masked", False)
         return counted
 
 
@@ -181,7 +183,7 @@ class LineFormat(NamedTuple):
 _FIELDS: Final = frozenset(("topic", "partition", "offset", "delivery_count", "timestamp", "key", "value", "headers"))
 _MARKED: Final = frozenset(
     f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message", "needs_schema")
-)
+) | {"masked"}
 _WHOLE: Final = re.compile(r"-?[0-9]+")
 _OF_ARRAY: Final = "write one JSON object per line; convert an array with: jq -c '.[]' FILE"
 _OF_INDENTED: Final = "write one JSON object per line; convert indented objects with: jq -c . FILE"
@@ -206,7 +208,7 @@ def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parse
 
 
 class _Exported(Parsed):
-    source_topic = ""
+    source_topic, is_masked = "", False
 
 
 def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) -> Parsed:
@@ -225,7 +227,7 @@ def record_of(item: Mapping[str, Any], number: int, encoded: Collection[str]) ->
     if "value" not in item:
         raise UsageError(f"line {number}: the JSON record has no field 'value'", 'for a tombstone write "value": null')
     parsed = _Exported(record, partition if partition >= 0 else None)
-    parsed.source_topic = str(item.get("topic") or "")
+    parsed.source_topic, parsed.is_masked = str(item.get("topic") or ""), bool(item.get("masked"))
     return parsed
 
 
@@ -386,6 +388,7 @@ def as_item(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
         **text_fields("value", record.value, forms.value),
         **schema_fields("value", record.value),
         "headers": [{"key": name, **text_fields("value", value)} for name, value in record.headers],
+        **({"masked": True} if getattr(record, "is_masked", False) else {}),
     }
 
 

@@ -319,6 +319,7 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
     at_most = given.at_most if given.newest is None else given.newest
     options = _options(session, span, partitions, at_most, given.isolation, given.follow, idle)
+    _note_times(session, given, options)
     options = _with_offsets(options, given.offsets, given.group)
     chosen, matches = _topics(session, names, given.include)
     if selection is not None:
@@ -481,7 +482,7 @@ def _options(
     idle: str | None,
 ) -> ConsumeOptions:
     from logctl.client.consuming.consumer import ConsumeOptions
-    from logctl.client.positions import END, PositionKind, empty_range_warning, parse_position
+    from logctl.client.positions import END, empty_range_warning, parse_position
 
     if at_most is not None and at_most < 0:
         raise UsageError(f"-n {at_most}: the number of records must be 0 or more")
@@ -490,9 +491,6 @@ def _options(
     if follow and stop is not None:
         raise UsageError("--follow cannot be combined with --to")
     first, last = parse_position(start), END if stop is None else parse_position(stop)
-    for option, position in (("--from", first), ("--to", last)):
-        if position.kind is PositionKind.TIME and sys.stderr.isatty():
-            session.front_end.note(f"{option}: {time_reading(position.value)}")
     if warning := empty_range_warning(first, last):
         session.front_end.warn(warning)
     return ConsumeOptions(
@@ -505,6 +503,17 @@ def _options(
         idle_s=None if idle is None else parse_duration_s(idle),
         rewinds=True,
     )
+
+
+def _note_times(session: Session, given: SimpleNamespace, options: ConsumeOptions) -> None:
+    """Say how the times of the range were read: at a terminal, and always for a day that is given by its name."""
+    from logctl.client.positions import PositionKind
+    from logctl.common.times import names_day
+
+    ends = ("--from", given.since or given.start, options.start), ("--to", given.until or given.stop, options.stop)
+    for option, text, position in ends:
+        if position is not None and position.kind is PositionKind.TIME and (sys.stderr.isatty() or names_day(text)):
+            session.front_end.note(f"{option}: {time_reading(position.value)}")
 
 
 def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | None) -> ConsumeOptions:

@@ -11,6 +11,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
 from logctl.admin.listings.wording import counted, with_noun
+from logctl.admin.records.masked_record import MASKED_EXPORT, MaskedRecord
 from logctl.admin.records.text import BatchWriter, Forms
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
@@ -96,6 +97,7 @@ class Search:
         self._counts_all = is_count and options.keep is _no_record
         self._is_export = printed.is_export and not is_count
         self._has_warned_of_aborted = False
+        self._awaits_masked = self._is_export and printed.decoding is not None
         self._aborts = None
         if not options.committed:
             self._aborts = AbortWatch(self.warn_of_aborted) if options.stop is None else AbortWatch()
@@ -129,6 +131,10 @@ class Search:
         for warning in self._decoding.warnings(event) if self._decoding else ():
             self.clear()
             output.warn(warning)
+        if self._awaits_masked and any(isinstance(record, MaskedRecord) for record in event.records):
+            self._awaits_masked = False
+            self.clear()
+            output.warn(MASKED_EXPORT)
         if self._decoding:
             self._decoding.count_left_out(event, self._consumer)
         if self._shown and self._progress.due():
@@ -145,8 +151,8 @@ class Search:
         output.flush()
         found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
         end = ", until the interruption" * is_interrupted or self._limit_text * (self.matched == self._at_most)
-        is_advised = selection.search is not None and not (self.matched or selection.filters.inverted)
-        hint = f"; {selection.search.hint}" if is_advised and selection.search and selection.search.hint else ""
+        advice = "" if self.matched else selection.no_match_advice()
+        hint = "".join(f"; {sentence}" for sentence in (selection.mask_note, advice) if sentence)
         output.note(
             f"{found} in {counted(self._consumer.scanned, 'record')} of {with_noun('topic', self._consumer.topics)}, "
             f"{self._span}{end}; searched for {selection.description}{hint}"

@@ -320,7 +320,7 @@ def _with_encoders(session: Session, topic: str, source: Source, encoding: _Enco
 
 
 def _with_id_check(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
-    """Return the source with a check of the schema ids and the topics that JSON or CSV records bring with them."""
+    """Return the source with a check of the schema ids, masks and topics that JSON or CSV records bring with them."""
     if not encoding.is_json or (encode := source.encode) is None:
         return source
     from logctl.admin.records.loaded_ids import LoadedIds
@@ -329,8 +329,16 @@ def _with_id_check(session: Session, topic: str, source: Source, encoding: _Enco
     ids = LoadedIds(session, topic, [flags.part for flags in encoding.schemas if not flags.is_given], note)
 
     topics: list[str] = []
+    has_warned_of_masks = False
 
     def checked(parsed: Parsed, line: int) -> Parsed:
+        nonlocal has_warned_of_masks
+        if not has_warned_of_masks and getattr(parsed, "is_masked", False):
+            has_warned_of_masks = True
+            session.front_end.warn(
+                f"line {line} was exported with masked data, and such lines are written with *** in place of that "
+                "data; `logctl record copy` copies the stored data"
+            )
         encoded, named = encode(parsed, line), getattr(parsed, "source_topic", "")
         ids.check(encoded.record, named)
         if named and len(topics) < 2 and named not in topics:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.dead_letters import TOPIC_SETTING, dead_letter_topics
 from logctl.admin.listings.wording import counted
+from logctl.admin.records.masked_record import MASKED_EXPORT, MaskedRecord
 from logctl.admin.records.text import CountedRecord, Undecodable
 from logctl.cli.record.confirmed_output import ConfirmedOutput
 from logctl.cli.record.input import Interrupts
@@ -384,7 +385,10 @@ def consume_shared(
         raise UsageError("--reject-undecodable has nothing to decode", "add --decode, --schema-file or --value-format")
     reading = ShareReading(session, choice, topics, options)
 
+    awaits_masked = printed.is_export
+
     def text_of(locked: LockedRecord) -> bytes | None:
+        nonlocal awaits_masked
         record = locked.record
         if decoding is not None:
             record = decoding.selection.prepared(locked.partition[0], record)
@@ -392,6 +396,9 @@ def consume_shared(
                 output.warn(warning)
         if choice.rejects_undecodable and any(isinstance(data, Undecodable) for data in (record.key, record.value)):
             return None
+        if awaits_masked and isinstance(record, MaskedRecord):
+            awaits_masked = False
+            output.warn(MASKED_EXPORT)
         return printed.write(*locked.partition, [CountedRecord.of(record, locked.delivery_count)])
 
     reading.run(text_of, printed.head)

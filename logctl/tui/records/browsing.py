@@ -177,6 +177,10 @@ class TopicBrowsing:
     def binary_warning(self) -> str:
         return self._selection.binary_warning
 
+    def no_match_notes(self) -> list[str]:
+        """Return what may explain a search without a match; a note may be empty."""
+        return [self._selection.mask_note, self._selection.no_match_advice()]
+
     def _reading_as(self, forms: Forms) -> RecordReading:
         """Raises UsageError for formats that cannot be used."""
         chosen = {part: form for part, form in forms._asdict().items() if form != getattr(self.usual_forms, part)}

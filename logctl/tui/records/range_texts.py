@@ -48,7 +48,8 @@ def no_match_text(browsing: TopicBrowsing) -> str:
     searched = f"{share} {_unit(page)}{_start(page)} in {_partitions(browsing)}"
     subject = "no examined record" if page.progress.unexamined else "no record"
     rest = f"press {REST_KEY} to search the other {page.unsearched:,}" if page.unsearched else ""
-    parts = [f"{subject} matches the search for {search.description} among {searched}", rest, search.hint]
+    parts = [f"{subject} matches the search for {search.description} among {searched}", rest]
+    parts += browsing.no_match_notes()
     return "; ".join([*filter(None, parts), "esc clears the search"])
 
 

@@ -1,0 +1,112 @@
+"""Tells a mistyped field or header from a search without a match, by a sample of the searched records.
+
+The sample is spread evenly over the search: when it is full, every second record is dropped and the interval doubles.
+Its records are parsed only after an empty result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final
+
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.wording import counted
+from logctl.admin.records.record_fields import HEADER, KEY
+from logctl.admin.records.schemas import SchemaUnavailable
+from logctl.admin.records.search import searched_document
+from logctl.admin.records.search_terms import FieldTerm, Term, Unexamined, simple_terms
+
+if TYPE_CHECKING:
+    from logctl.admin.records.decoding import PayloadDecoder
+    from logctl.wire.record_rows import RecordRows
+    from logctl.wire.records import Record
+
+_RECORDS_MAX: Final = 128
+_RECORD_BYTES_MAX: Final = 64 << 10
+_NAMES_MAX: Final = 200
+"""So many paths of each document are candidates for a suggestion."""
+
+
+class FieldSample:
+    """`terms`: the terms that name a field or a header; without any, no sample is needed."""
+
+    def __init__(self, tree: Term | None, decoder: PayloadDecoder) -> None:
+        named = (term for term in simple_terms(tree) if isinstance(term, FieldTerm))
+        self.terms = [term for term in named if term.field.path is not None or term.field.part == HEADER]
+        self._decoder = decoder
+        self._records: list[Record] = []
+        self._interval = 1
+        self._to_skip = 0
+        self._advice: str | None = None
+
+    def offer(self, record: Record) -> None:
+        if self._to_skip > 0:
+            self._to_skip -= 1
+        else:
+            self._take(record)
+
+    def offer_rows(self, rows: RecordRows, indexes: Any) -> None:
+        """Offer the rows at an array of indexes. Only the sampled rows become records."""
+        position = self._to_skip
+        while position < len(indexes):
+            for record in rows.records(indexes[position : position + 1]):
+                self._take(record)
+            position += self._interval
+        self._to_skip = position - len(indexes)
+
+    def _take(self, record: Record) -> None:
+        if len(record.key or b"") + len(record.value or b"") <= _RECORD_BYTES_MAX:
+            self._records.append(record)
+            self._advice = None
+        if len(self._records) >= _RECORDS_MAX:
+            self._records, self._interval = self._records[::2], self._interval * 2
+        self._to_skip = self._interval - 1
+
+    def advice(self) -> str:
+        """Return a sentence for each field or header that no sampled record has, or ''."""
+        if (advice := self._advice) is None:
+            advice = self._advice = neutral("; ".join(dict.fromkeys(filter(None, map(self._sentence, self.terms)))))
+        return advice
+
+    def _sentence(self, term: FieldTerm) -> str:
+        field, records = term.field, list(self._records)
+        if field.path is None:
+            names = {name for record in records for name, _ in record.headers}
+            return "" if field.header in names else _missing(len(records), "header", field.header, names)
+        documents = []
+        for record in records:
+            with suppress(Unexamined, SchemaUnavailable):
+                documents.append(searched_document(record, field.part, self._decoder))
+        if any(map(field.path.found, documents)):
+            return ""
+        root = "key:$" if field.part == KEY else "$"
+        names = {path for document in documents for path in islice(_paths(document, root), _NAMES_MAX)}
+        return _missing(len(documents), "field", term.name.removeprefix("value:"), names)
+
+
+def _missing(count: int, noun: str, name: str, names: Iterable[str]) -> str:
+    from difflib import get_close_matches
+
+    if not count:
+        return ""
+    by_folded = {known.casefold(): known for known in sorted(names)}
+    last_step = "." + name.casefold().rpartition(".")[2]
+    elsewhere = [folded for folded in by_folded if folded.endswith(last_step)]
+    near = elsewhere[:3] or get_close_matches(name.casefold(), by_folded, cutoff=0.7)
+    similar = f" (similar: {', '.join(by_folded[folded] for folded in near)})" if near else ""
+    return f"none of {counted(count, 'sampled record')} has the {noun} {name}{similar}"
+
+
+def _paths(document: Any, root: str) -> Iterator[str]:
+    """Yield the path of each field, the outer fields first."""
+    waiting = [(root, document)]
+    for path, node in waiting:
+        if isinstance(node, list):
+            waiting += [(f"{path}[*]", item) for item in node[:3]]
+        elif isinstance(node, dict):
+            for name, value in node.items():
+                inner = f"{path}.{name}" if str(name).isidentifier() else f"{path}['{name}']"
+                waiting.append((inner, value))
+                yield inner

@@ -1,0 +1,66 @@
+"""Decoded strings match by their text, named days are dates, and an empty result names the fields that it missed."""
+
+import pytest
+
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.records.reading import DecodingChoice, RecordReading
+from logctl.admin.records.search import parse_search
+from logctl.admin.records.selection import RecordSelection
+from logctl.common.times import parse_time_ms
+from logctl.wire.records import Record
+
+NOON_MS = parse_time_ms("2026-03-01T12:00Z")
+
+
+def selection_of(search, **forms):
+    return RecordSelection(RecordReading(ClusterTarget(), ConnectionSettings(()), DecodingChoice(forms)), search=search)
+
+
+@pytest.mark.parametrize(("form", "stored"), [("msgpack", b"\xa3c-1"), ("cbor", b"\x63c-1")])
+def test_a_decoded_string_matches_by_its_text_and_by_its_json(form, stored):
+    matching = ["key=c-1", "key=c-*", "key==c-1", "key~^c-1$", "value=c-1", """key='"c-1"'""", "key!=d", "re:^c-1$"]
+    found = [
+        search
+        for search in (*matching, "key!=c-1", "key=c")
+        if selection_of(search, key=form, value=form).selected("t", Record(0, 0, stored, stored, ()))
+    ]
+    assert found == matching
+
+
+def test_stored_quotes_remain_part_of_a_plain_key():
+    assert selection_of("key=c-1").selected("t", Record(0, 0, b'"c-1"', b"", ())) is None
+
+
+@pytest.mark.parametrize(
+    ("text", "meant"),
+    [("today", "2026-03-01"), ("yesterday", "2026-02-28"), ("yesterday 14:00+01:00", "2026-02-28T13:00")],
+)
+def test_a_named_day_is_a_date_in_utc(text, meant):
+    assert parse_time_ms(text, present_ms=NOON_MS) == parse_time_ms(meant)
+
+
+def test_a_search_reads_a_named_day_as_a_whole_day():
+    assert parse_search("$.due <= yesterday", now_ms=NOON_MS).description == "$.due < 2026-03-01T00:00:00Z"
+
+
+@pytest.mark.parametrize(
+    ("search", "advice"),
+    [
+        ("$.sku = x", "none of 2 sampled records has the field $.sku (similar: $.items[*].sku)"),
+        ("header:Trace=2", "none of 2 sampled records has the header Trace (similar: trace)"),
+        ("$.items[*].sku = x", ""),
+        ("header:trace=2", ""),
+    ],
+)
+def test_an_empty_result_names_a_missing_field(search, advice):
+    selection = selection_of(search)
+    for value in (b'{"n":1}', b'{"items":[{"sku":"a"}]}'):
+        assert selection.selected("t", Record(0, 0, None, value, (("trace", b"1"),))) is None
+    assert selection.no_match_advice() == advice
+
+
+def test_the_sample_reaches_the_end_of_a_long_search():
+    selection = selection_of("$.late = 2")
+    for offset in range(5000):
+        selection.selected("t", Record(offset, 0, None, b'{"late":1}' if offset > 4500 else b"{}", ()))
+    assert selection.no_match_advice() == ""
