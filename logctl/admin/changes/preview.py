@@ -198,7 +198,9 @@ def totals_line(plan: Plan) -> str:
 
 
 def _is_absent(state: Mapping[str, Any] | None) -> bool:
-    return state is None or ("limits" in state and set(state["limits"].values()) <= {None})
+    if state is None or state == {"latest": None}:  # the latter is a subject without versions
+        return True
+    return "limits" in state and set(state["limits"].values()) <= {None}
 
 
 def _only_deletes_described_topics(plan: Plan) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
-from shlex import quote
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
@@ -17,6 +16,7 @@ from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL
 from logctl.admin.team.field_values import OPTIONAL, PRIVATE
 from logctl.common.errors import Declined
 from logctl.common.patterns import matches
+from logctl.common.system.shell_words import quote
 
 _SHOWN: Final = 20
 _FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}

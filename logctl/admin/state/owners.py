@@ -26,7 +26,6 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
-from shlex import quote
 
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.journal.applied import Applied, Claim, applied_name
@@ -38,6 +37,7 @@ from logctl.admin.state.foreign_topics import STRIMZI
 from logctl.admin.state.locations import FileLocations, digest
 from logctl.admin.state.removals import Removals
 from logctl.common.errors import UsageError
+from logctl.common.system.shell_words import quote
 
 
 def name_of(item: Item) -> str:

@@ -254,10 +254,8 @@ class ApplyState(NamedTuple):
             unverified += _uncompared_settings(self.declared, snapshot)
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
         whole = merge_plans(title, plans)
-        leftovers = [f"{thing} is not declared in the state files; --delete would delete it" for thing in strays]
-        dropped = [f"{thing} is no longer declared, and stays; --prune removes it" for thing in left_behind]
-        remarks = [warning("left-behind", sentence)._replace(urgency=Urgency.LAST) for sentence in dropped]
-        remarks += (warning("undeclared", sentence)._replace(urgency=Urgency.LAST) for sentence in leftovers)
+        remarks = [*_leftovers(left_behind, strays)]
+        leftovers = [remark.sentence for remark in remarks]
         if removals.overrules_others:
             remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others)
         else:
@@ -280,12 +278,22 @@ class ApplyState(NamedTuple):
                 *(warning for part in parts for warning in part.warnings),
                 *unverified,
                 *whole.warnings,
-                *dropped,
                 *leftovers,
             ),
             state_files=StateFiles(drift=(), consequences=tuple(remarks)),
             wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
         )
+
+
+def _leftovers(left_behind: Sequence[str], strays: Sequence[str]) -> Iterator[Consequence]:
+    """Yield a warning for each undeclared thing that stays."""
+    for kind, things, clause, advice in (
+        ("left-behind", left_behind, "is no longer declared, and stays", "--prune removes it"),
+        ("undeclared", strays, "is not declared in the state files", "--delete would delete it"),
+    ):
+        for thing in things:
+            remark = warning(kind, f"{thing} {clause}", advice)
+            yield remark._replace(urgency=Urgency.LAST, replaces=(remark.sentence,))
 
 
 def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str]:
