@@ -87,9 +87,10 @@ def offsets(
     from logctl.admin.partitions.partitions import parse_partition_numbers, places_with_option, select_places
     from logctl.admin.records.offsets import by_name, list_offsets_timestamp, look_up
     from logctl.admin.topics.topics import list_topics, selection_of
+    from logctl.common.times import names_day
 
     when = None if time is None else list_offsets_timestamp(time)
-    if when is not None and when >= 0 and session.on_terminal:
+    if when is not None and when >= 0 and (session.on_terminal or names_day(time or "")):
         session.front_end.note(time_reading(when))
     wanted = [*partitions, *(parse_partition_numbers(numbers.strip(","), f"--partitions {numbers}") if numbers else ())]
     named = places_with_option(topics, wanted)

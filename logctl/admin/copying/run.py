@@ -331,8 +331,7 @@ class _CopyRun:
             is_empty = not (self._count or earlier)
             parts.append(f"no record matches {searched}" if is_empty else f"searched for {searched}")
             if self._selection is not None:
-                advice = self._selection.no_match_advice() if is_empty else ""
-                parts += filter(None, (self._selection.mask_note, advice))
+                parts += self._selection.result_notes(not is_empty)
             parts.append(f"offsets read: {spans_text(copy)}")
             if copy["group"]:
                 parts.append(f"group {copy['group']} has also moved past the records that do not match")

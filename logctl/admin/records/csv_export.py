@@ -65,8 +65,6 @@ def _part_cell(name: str, data: bytes | None, form: str, null: str, exact: dict[
         if name == "value" or null:
             exact[name] = None
         return null
-    if isinstance(data, text.MaskedPayload) and data.reversible is not None:
-        data = text.MaskedPayload(data.reversible() or data)  # the text for display has Avro's bytes in another form
     encoding = form if form in ("hex", "base64") else ""
     try:
         cell = text.in_form(data, form).decode()

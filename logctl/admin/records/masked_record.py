@@ -1,9 +1,10 @@
-"""The type that tells exports which records a masking rule has changed."""
+"""Records that a masking rule has changed, as the shell prints them."""
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
+from logctl.admin.records.text import BatchWriter, MaskedPayload
 from logctl.wire.records import Record
 
 MASKED_EXPORT: Final = (
@@ -16,3 +17,22 @@ class MaskedRecord(Record):
     """A record with a mask in place of some of its stored data."""
 
     is_masked = True
+
+
+def reversibly(write: BatchWriter) -> BatchWriter:
+    """Return the writer that prints masked data with a schema as --decode does. The text that filters and the dashboard
+    see has Avro's bytes as text or hexadecimal, from which --encode would make other bytes."""
+    return lambda topic, partition, records: write(topic, partition, list(map(_reversible, records)))
+
+
+def _reversible(record: Record) -> Record:
+    parts: dict[str, Any] = {
+        part: MaskedPayload(data.reversible() or data)
+        for part in ("key", "value")
+        if isinstance(data := getattr(record, part), MaskedPayload) and data.reversible is not None
+    }
+    if not parts:
+        return record
+    changed = record._replace(**parts)
+    vars(changed).update(vars(record))  # a share group's delivery count
+    return changed

@@ -1,7 +1,7 @@
 """Tells a mistyped field or header from a search without a match, by a sample of the searched records.
 
 The sample is spread evenly over the search: when it is full, every second record is dropped and the interval doubles.
-Its records are parsed only after an empty result.
+Its records are parsed only after an empty result, or for a negated field.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from logctl.admin.listings.wording import counted
 from logctl.admin.records.record_fields import HEADER, KEY
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search import searched_document
-from logctl.admin.records.search_terms import FieldTerm, Term, Unexamined, simple_terms
+from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined, simple_terms
 
 if TYPE_CHECKING:
     from logctl.admin.records.decoding import PayloadDecoder
@@ -35,6 +35,7 @@ class FieldSample:
     def __init__(self, tree: Term | None, decoder: PayloadDecoder) -> None:
         named = (term for term in simple_terms(tree) if isinstance(term, FieldTerm))
         self.terms = [term for term in named if term.field.path is not None or term.field.part == HEADER]
+        self._negated = [term for term in _negated_terms(tree) if term in self.terms]
         self._decoder = decoder
         self._records: list[Record] = []
         self._interval = 1
@@ -67,8 +68,15 @@ class FieldSample:
     def advice(self) -> str:
         """Return a sentence for each field or header that no sampled record has, or ''."""
         if (advice := self._advice) is None:
-            advice = self._advice = neutral("; ".join(dict.fromkeys(filter(None, map(self._sentence, self.terms)))))
+            advice = self._advice = self._sentences(self.terms)
         return advice
+
+    def negation_advice(self) -> str:
+        """Return the `advice` for the negated terms, which hold for every record if their field is mistyped."""
+        return self._sentences(self._negated)
+
+    def _sentences(self, terms: Iterable[FieldTerm]) -> str:
+        return neutral("; ".join(dict.fromkeys(filter(None, map(self._sentence, terms)))))
 
     def _sentence(self, term: FieldTerm) -> str:
         field, records = term.field, list(self._records)
@@ -84,6 +92,14 @@ class FieldSample:
         root = "key:$" if field.part == KEY else "$"
         names = {path for document in documents for path in islice(_paths(document, root), _NAMES_MAX)}
         return _missing(len(documents), "field", term.name.removeprefix("value:"), names)
+
+
+def _negated_terms(term: Term | None) -> Iterator[FieldTerm]:
+    if isinstance(term, Negation):
+        yield from (inner for inner in simple_terms(term) if isinstance(inner, FieldTerm))
+    elif isinstance(term, AllOf | AnyOf):
+        for inner in term.terms:
+            yield from _negated_terms(inner)
 
 
 def _missing(count: int, noun: str, name: str, names: Iterable[str]) -> str:

@@ -152,7 +152,7 @@ class RecordReading:
         for part, paths in self._masked_paths.items():
             unmasked = getattr(self.decoder.described(record), part)
             shown[part] = under_masks(shown[part], unmasked, part, paths, self.decoder)
-            if isinstance(shown[part], MaskedPayload) and shown[part] != _MASK:
+            if isinstance(masked, MaskedRecord) and isinstance(shown[part], MaskedPayload) and shown[part] != _MASK:
                 shown[part].reversible = partial(self._reversible, unmasked, part)
         for part, is_set_with_masks in guarded.items():
             if _may_hold_masked_data(getattr(stored, part), getattr(record, part), is_set_with_masks):

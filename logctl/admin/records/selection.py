@@ -91,6 +91,11 @@ class RecordSelection:
             return ""
         return "; ".join(filter(None, (self._sample.advice(), self.search.hint if self.search else "")))
 
+    def result_notes(self, has_matches: bool) -> list[str]:
+        """Return the sentences that qualify the result of a finished search."""
+        advice = self._sample.negation_advice() if has_matches else self.no_match_advice()
+        return list(filter(None, (self.mask_note, advice)))
+
     def _keep_sampling(self, keep: Keep, record: Record) -> bool:
         self._sample.offer(record)
         return keep(record)

@@ -323,11 +323,14 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     options = _with_offsets(options, given.offsets, given.group)
     chosen, matches = _topics(session, names, given.include)
     if selection is not None:
+        from logctl.admin.records.masked_record import reversibly
         from logctl.cli.record.decoded import ReportedSelection
 
         selection.reading.connect(session, chosen)
         decoding = ReportedSelection(selection, given.group, given.skips_unreadable)
         printed = printed._replace(decoding=decoding, span=_span_text(given, options))
+        if selection.reading.masked is not None:
+            printed = printed._replace(write=reversibly(printed.write))
     options = options._replace(wants_topic=matches)
     is_export = form in (RecordForm.JSON, RecordForm.CSV) and given.shape is None and not given.formatter
     printed = printed._replace(is_newest=given.newest is not None, is_export=is_export)

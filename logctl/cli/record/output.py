@@ -151,8 +151,7 @@ class Search:
         output.flush()
         found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
         end = ", until the interruption" * is_interrupted or self._limit_text * (self.matched == self._at_most)
-        advice = "" if self.matched else selection.no_match_advice()
-        hint = "".join(f"; {sentence}" for sentence in (selection.mask_note, advice) if sentence)
+        hint = "".join(f"; {sentence}" for sentence in selection.result_notes(self.matched > 0))
         output.note(
             f"{found} in {counted(self._consumer.scanned, 'record')} of {with_noun('topic', self._consumer.topics)}, "
             f"{self._span}{end}; searched for {selection.description}{hint}"

@@ -515,16 +515,21 @@ def _line_format(
     null_value: str | None,
     tombstones: bool,
 ) -> LineFormat:
+    from logctl.admin.listings.units import time_reading
     from logctl.admin.records.text import LineFormat
-    from logctl.common.times import parse_time_ms
+    from logctl.cli.shell.output import note
+    from logctl.common.times import names_day, parse_time_ms
 
+    time_ms = -1 if timestamp is None else parse_time_ms(timestamp, short_number="ms")
+    if names_day(timestamp or ""):
+        note(f"--timestamp: {time_reading(time_ms)}")
     return LineFormat(
         separator=_separator(separator),
         key=as_bytes(key),
         headers=tuple(_parse_header(text) for text in headers or ()),
         null=as_bytes(null_value),
         tombstones=tombstones,
-        timestamp=-1 if timestamp is None else parse_time_ms(timestamp, short_number="ms"),
+        timestamp=time_ms,
     )
 
 

@@ -178,8 +178,8 @@ class TopicBrowsing:
         return self._selection.binary_warning
 
     def no_match_notes(self) -> list[str]:
-        """Return what may explain a search without a match; a note may be empty."""
-        return [self._selection.mask_note, self._selection.no_match_advice()]
+        """Return what may explain a search without a match."""
+        return self._selection.result_notes(has_matches=False)
 
     def _reading_as(self, forms: Forms) -> RecordReading:
         """Raises UsageError for formats that cannot be used."""

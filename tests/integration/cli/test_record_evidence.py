@@ -69,13 +69,14 @@ def test_masked_lines_are_marked_and_both_sides_warn(record, topic, target, form
     assert record("consume", topic, "-o", form, "-n", "1", *MASK).err == ""
 
 
-def test_a_masked_csv_export_keeps_avro_bytes(record, registry, topic):
+@pytest.mark.parametrize(("written", "read_as"), [(("-o", "csv"), ("--csv",)), ((), ())])
+def test_masked_output_keeps_avro_bytes(record, registry, topic, written, read_as):
     fields = [{"name": "name", "type": "string"}, {"name": "raw", "type": "bytes"}]
     registry.register(f"{topic}-value", {"type": "record", "name": "R", "fields": fields})
     known, stored = ("--registry", registry.url), ["//4=", "YWJjZA=="]
     record("produce", topic, "--encode", *known, stdin=lines([json.dumps({"name": "A", "raw": x}) for x in stored]))
-    export = record("consume", topic, "-o", "csv", *known, *MASK).out
-    assert record("produce", topic, "--csv", "--encode", *known, stdin=export).code == 0
+    export = record("consume", topic, *written, *known, *MASK).out
+    assert record("produce", topic, *read_as, "--encode", *known, stdin=export).code == 0
     read = record("consume", topic, "--decode", *known).out.splitlines()
     assert [json.loads(line)["raw"] for line in read] == stored * 2
 
@@ -92,7 +93,8 @@ def test_a_field_that_no_sampled_record_has_is_named(record, topic, target, coun
 
 
 def test_a_named_day_is_read_and_explained(record, topic):
-    record("produce", topic, stdin="a")
+    assert record("produce", topic, "--timestamp", "today", stdin="a").err.count("00:00:00 UTC") == 1
+    assert "00:00:00 UTC" in record("offsets", topic, "--time", "today").err
     for option in ("--from", "--since"):
         done = record("consume", topic, option, "yesterday")
         assert (done.out, "00:00:00 UTC" in done.err) == ("a\n", True)
@@ -112,3 +114,12 @@ def test_a_key_to_erase_matches_a_string_by_its_text(registry, topic, monkeypatc
     assert [test_of(key)(number) for key in ("42", '"42"')] == [True, False]
     with pytest.raises(UsageError, match="not valid JSON"):
         test_of("c-1")(number)
+
+
+@pytest.mark.parametrize("filters", [("--search", "not $.customerId = c-1"), ("--invert", "--search", "$.customerId")])
+def test_a_negated_field_that_no_sampled_record_has_is_named(record, topic, target, filters):
+    record("produce", topic, stdin=ANN)
+    advice = "has the field $.customerId (similar: $.customer)"
+    assert advice in record("consume", topic, *filters).err
+    copied = record("copy", topic, target, *filters, "-y")
+    assert advice in copied.out + copied.err
