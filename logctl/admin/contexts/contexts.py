@@ -41,7 +41,7 @@ from logctl.common.system.private_folders import make_private_folder
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
-_HEADER: Final = "# Written by `logctl context`, which does not keep comments.\n"
+_OLD_HEADER: Final = "# Written by `logctl context`, which does not keep comments.\n"
 
 
 class Context(NamedTuple):
@@ -170,13 +170,18 @@ def load() -> Contexts:
         return Contexts()
     except OSError as error:
         raise UsageError(f"contexts file {place} cannot be read: {(error.strerror or str(error)).lower()}") from None
-    from logctl.admin.contexts.context_file import parse
     from logctl.common.files.text import decoded
 
-    current, found = parse(decoded(data, str(place)), str(place), _KNOWN)
-    contexts = Contexts(current, {name: Context(check_name(name), **fields) for name, fields in found.items()})
+    contexts = _parsed(decoded(data, str(place)), place)
     _refuse_shared(contexts, place, mode_for_others(status))
     return contexts
+
+
+def _parsed(text: str, place: Path) -> Contexts:
+    from logctl.admin.contexts.context_file import parse
+
+    current, found = parse(text, str(place), _KNOWN)
+    return Contexts(current, {name: Context(check_name(name), **fields) for name, fields in found.items()})
 
 
 def _refuse_shared(contexts: Contexts, place: Path, mode: int) -> None:
@@ -210,17 +215,33 @@ def update_contexts(change: Callable[[Contexts], Contexts]) -> tuple[Contexts, C
         with locked(place.with_suffix(".lock")):
             before = load()
             if (after := change(before)) != before:
-                _save(after, place)
+                _save(before, after, place)
             return before, after
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
         raise UsageError(f"contexts file {place} cannot be written: {reason}") from None
 
 
-def _save(contexts: Contexts, place: Path) -> None:
+def _save(before: Contexts, after: Contexts, place: Path) -> None:
+    """Write the differences into the file's text. Raises UsageError if other entries would change too."""
     import yaml
 
-    text = _HEADER + yaml.safe_dump(_document(contexts), sort_keys=False, allow_unicode=True)
+    from logctl.common.files.text import decoded
+    from logctl.common.files.yaml_edits import with_changes
+
+    data = place.read_bytes() if place.exists() else b""
+    text = decoded(data, str(place)).removeprefix(_OLD_HEADER)
+    # As plain lists and dictionaries, and by the same rules as a file that is read.
+    old, new = (yaml.safe_load(yaml.safe_dump(_document(state), sort_keys=False)) for state in (before, after))
+    try:
+        text = with_changes(text, old, new)
+        is_right = _parsed(text, place) == _parsed(yaml.safe_dump(new), place)
+    except (ValueError, UsageError):
+        is_right = False
+    if not is_right:
+        hint = "edit the file by hand; the entry may be shared through a YAML anchor"
+        raise UsageError(f"contexts file {place} was not changed, because other entries would change too", hint)
+    text = text.replace("\n", "\r\n") if b"\r\n" in data else text
     # The file may be a link into a folder that is kept elsewhere.
     atomic_write(place.resolve(), text, 0o600, durable=True)
 
