@@ -17,6 +17,7 @@ from logctl.admin.effects.elections import preferred_election_consequences, uncl
 from logctl.admin.effects.features import feature_consequences
 from logctl.admin.effects.inherited_settings import broker_setting_consequences, default_consequences
 from logctl.admin.effects.new_partitions import new_partition_consequences
+from logctl.admin.effects.receiving_brokers import elected_retention_consequences, moved_retention_consequences
 from logctl.admin.effects.retention import (
     disabled_tiering_consequences,
     local_retention_consequences,
@@ -31,6 +32,7 @@ from logctl.admin.effects.topics import (
     unsupported_setting_consequences,
     write_tolerance_consequences,
 )
+from logctl.admin.moves.consequences import broker_load_consequences, moved_replica_consequences
 
 ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
     "compaction": (
@@ -52,7 +54,15 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
     ),
     "feature": (feature_consequences, dead_letter_consequences),
     "log": (service_topic_consequences, application_topic_consequences, trimmed_log_consequences),
-    "partition": (preferred_election_consequences, unclean_election_consequences),
+    "machine": (
+        broker_setting_consequences,
+        write_tolerance_consequences,
+        retention_consequences,
+        compaction_consequences,
+        batch_limit_consequences,
+    ),
+    "partition": (preferred_election_consequences, unclean_election_consequences, elected_retention_consequences),
+    "replicas": (moved_replica_consequences, moved_retention_consequences, broker_load_consequences),
     "tier": (retention_consequences, local_retention_consequences),
     "topic": (
         new_partition_consequences,

@@ -5,10 +5,8 @@ from typing import Final
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.moves.cancel import cancel, observe_move
 from logctl.admin.moves.consequences import (
-    broker_load_consequences,
     cancelled_move_consequences,
     log_dir_move_consequences,
-    moved_replica_consequences,
 )
 from logctl.admin.moves.drain import check_drained
 from logctl.admin.moves.journalled import grid_table
@@ -22,7 +20,7 @@ REPLICAS_KIND: Final = ResourceKind(
     "replicas",
     actions=(move_replicas,),
     observe=observe_replicas,
-    consequences=(moved_replica_consequences, broker_load_consequences),
+    has_wide_consequences=True,
     check_new_plan=completed_undo,
     implies=("min-isr",),
     check_steps=check_moves,

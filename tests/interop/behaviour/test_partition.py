@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from support.clusters.engine_matrix import BESIDE_OTHER_TESTS, MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
+from support.waiting import wait_until
 
 Logctl = Callable[..., CommandResult]
 Fresh = Callable[[str], str]
@@ -104,6 +105,30 @@ def test_the_preferred_replica_is_made_leader(logctl: Logctl, led_by_another: st
     [seen] = reference.admin.describe_topics([topic])
     leaders = {one["partition_index"]: one["leader_id"] for one in seen["partitions"]}
     assert leaders[int(number)] == mine["replicas"][0]
+
+
+@only("ours3", "apache3")
+def test_an_election_and_a_move_name_a_receiver_that_keeps_fewer_records(logctl: Logctl, led_by_another: str) -> None:
+    def partition() -> Any:
+        listed = logctl("partition", "list", led_by_another.partition(":")[0], "-o", "json").json["partitions"]
+        return next(row for row in listed if row["name"] == led_by_another)
+
+    def warned_brokers(*words: str) -> list[int]:
+        consequences = logctl(*words, "--dry-run", "-o", "json").json["consequences"]
+        return [entry["fields"]["broker"] for entry in consequences if entry["kind"] == "receiver-deletes-records"]
+
+    wait_until(lambda: partition()["faults"] == ["no-preferred-leader"], "the new order of the replicas")
+    leader, receiver = str(partition()["leader"]), partition()["replicas"][0]
+    changes = (
+        ("partition", "elect", "--preferred", led_by_another),
+        ("reassign", "move", led_by_another, "--to", f"{receiver},{leader}"),
+    )
+    assert [warned_brokers(*words) for words in changes] == [[], []]
+    logctl("config", "set", "--broker", leader, "log.retention.ms=90d", "-y")
+    try:
+        assert [warned_brokers(*words) for words in changes] == [[receiver], [receiver]]
+    finally:
+        logctl("config", "unset", "--broker", leader, "log.retention.ms", "-y")
 
 
 @pytest.fixture
