@@ -2,8 +2,9 @@ name: replace-dead-broker
 description: |
   Reassign the replicas of a lost broker to a new broker, and unregister the lost broker.
 
-  Start the new broker first, with another id. If the lost broker was a voter of the metadata quorum, the new broker
-  must be a voter too: `logctl node join --voter`.
+  Start the new broker first, with another id. If the lost broker was a voter of the metadata quorum, another node must
+  take over the vote. With an inventory, keep the lost machine listed: the playbook then restarts a spare broker as a
+  controller, and gives it the vote. Without an inventory, start the new broker with `logctl node join --voter`.
 
   Partitions whose only replica was on the lost broker cannot be copied. The playbook then repairs all other partitions,
   names the lost partitions, and exits with 4. Until they have a leader or are deleted, the lost broker stays
@@ -28,12 +29,22 @@ steps:
     until: brokers.exists(b, b.id == new)
     deadline: 2m
     otherwise: broker ${new} is not in the cluster; start the broker, and run the playbook again
+  - name: a machine can take over the vote
+    when: dead in cluster.voters && !fewer_voters && listed_nodes.exists(n, n.node == new)
+    check: >-
+      new in cluster.voters || size(cluster.voters) % 2 == 0 || size(cluster.possible_voters) > 0
+      || listed_nodes.exists(n, n.node == dead)
+      && listed_nodes.exists(n, n.may_vote && !(n.node in cluster.voters) && brokers.exists(b, b.id == n.node))
+    otherwise: >-
+      broker ${dead} was a voter, and no machine can take over the vote; keep the machine of broker ${dead} in the
+      inventory, remove `roles` from the entry of broker ${new}, add a CONTROLLER listener if that entry has
+      `listeners`, and run the playbook again; to continue without a new voter, add -p fewer_voters=true
   - name: the metadata quorum keeps its size
-    when: dead in cluster.voters && !fewer_voters
+    when: dead in cluster.voters && !fewer_voters && !listed_nodes.exists(n, n.node == new)
     check: new in cluster.voters || size(cluster.voters) % 2 == 0 || size(cluster.possible_voters) > 0
     otherwise: >-
-      broker ${dead} was a voter, and broker ${new} is not; start a replacement with `logctl node join --voter`, or add
-      a controller with `logctl cluster quorum-add`; to continue without a new voter, add -p fewer_voters=true
+      broker ${dead} was a voter, and broker ${new} is not; start a replacement with `logctl node join --voter`, or
+      list the machines of both brokers in the inventory; to continue without a new voter, add -p fewer_voters=true
   - name: copy the replicas of broker ${dead} to broker ${new}
     change: reassign execute
     with: {replace: ["${dead}=${new}"], throttle: "${throttle}", allow: "${allow}"}

@@ -5,8 +5,9 @@ description: |
   The context's inventory must list each node's machine with its node id. The command in the parameter `install`
   is run on each machine. Nodes from `logctl node install` can take `executable` or `kafka_home` instead: their new
   version is verified, and a rollback restores the previous version.
-  With `install`, the run stops at the first logctl node that keeps the build which all nodes had, as in a repeated
-  run. Apache Kafka reports no patch release, so a warning names each node whose upgrade cannot be verified.
+  With `install`, the run stops at the first logctl node that keeps the build which all nodes had. Without
+  `release`, a repeated run restarts no logctl node that an earlier run from this computer has given the same build.
+  Apache Kafka reports no patch release, so a warning names each node whose upgrade cannot be verified.
   Feature levels are raised at the end, if a release is given. The nodes may then keep their builds, as in a second
   pass, but the run fails unless they all support that release.
   A restart that would make partitions unreadable or refuse writes is refused without `-p blocking=true`.

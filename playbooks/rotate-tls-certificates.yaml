@@ -5,7 +5,8 @@ description: |
   The context's inventory must list each node's machine with its node id. The command in the parameter `install`
   runs on each machine, such as certbot or a copy from a vault. Certificates of the old and the new authority must be
   trusted while both are in use. For nodes from `logctl node install --secure`, run `logctl node renew-certificates`.
-  The run stops at the first node that serves the same certificate after its restart, as in a repeated run.
+  The run stops at the first node that serves the same certificate after its restart. A repeated run restarts no
+  node that an earlier run from this computer has given the same certificate.
   A warning names each node whose certificate cannot be read, such as a controller that is no broker.
   A restart that would make partitions unreadable or refuse writes is refused without `-p blocking=true`.
 parameters:

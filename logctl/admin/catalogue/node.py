@@ -38,7 +38,7 @@ NodeTimeout = Annotated[
     str | None,
     Argument(
         "Longest wait for a node to restart, and longest time without progress while its replicas catch up. "
-        "Default: 10m; for `logctl node restart` of local nodes, the value of --timeout.",
+        "Default: 10m; for `logctl node restart`, the value of --timeout if that is given.",
         "DURATION",
     ),
 ]
@@ -97,6 +97,21 @@ def _certificate_facts(session: Session) -> list[CertificateFacts]:
     return served_certificates(session.cluster, session.deadline)
 
 
+class ListedNodeFacts(TypedDict):
+    node: Annotated[int, "the node's id in the context's inventory"]
+    machine: Annotated[str, "the name of the node's machine"]
+    may_vote: Annotated[bool, "whether the inventory's `roles` allow the role controller"]
+
+
+def _listed_node_facts(session: Session) -> list[ListedNodeFacts]:
+    from logctl.admin.contexts.inventory import node_hosts
+
+    return [
+        {"node": int(host.node_id or 0), "machine": host.name, "may_vote": not host.roles or "controller" in host.roles}
+        for host in node_hosts(session.connection_settings.context)
+    ]
+
+
 def _version_facts(session: Session) -> list[VersionFacts]:
     from logctl.admin.nodes.served import running_versions
 
@@ -111,6 +126,7 @@ def _version_facts(session: Session) -> list[VersionFacts]:
         SnapshotFact("brokers", BrokerFacts, ("topics", "log_dirs", "quorum"), _broker_facts),
         SessionFact("certificates", CertificateFacts, _certificate_facts),
         SessionFact("node_versions", VersionFacts, _version_facts),
+        SessionFact("listed_nodes", ListedNodeFacts, _listed_node_facts),
     ],
 )
 def list_(session: Session) -> View:

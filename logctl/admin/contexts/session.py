@@ -56,7 +56,7 @@ class Session(NamedTuple):
     confirm, type-name or read-only); `expected_cluster_id`: the cluster it was made for. `target` has the flags,
     `connection_settings` the connection made from them. `watched`: the command repeats its listing (--watch).
     `on_terminal`: a person reads the listing, as a table. `shows_details`: the output has room for the optional details
-    of a nested listing, which CSV and a table for scripts have not.
+    of a nested listing, which CSV and a table for scripts have not. `has_chosen_timeout`: the operator gave --timeout.
     """
 
     cluster: Cluster
@@ -72,6 +72,7 @@ class Session(NamedTuple):
     watched: bool = False
     on_terminal: bool = False
     shows_details: bool = True
+    has_chosen_timeout: bool = False
 
     def ask(self, purpose: str) -> str:
         """What the operator types without it being shown. Raises UsageError where nothing can be asked."""

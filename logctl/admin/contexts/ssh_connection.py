@@ -161,15 +161,21 @@ class SshConnection:
             reason = error.strerror.lower()
         else:
             reason = str(error) or "the connection was closed"
+        if_lost = ""
+        if self.host.node_id is not None:
+            if_lost = (
+                "; if the machine is lost, replace its node with the playbook replace-dead-broker, and then delete "
+                f"{self.host.name} from the inventory"
+            )
         if self._proxy is not None:
             return Unreachable(
                 f"{self.host.name}: no SSH connection to {place} through its ProxyCommand: "
                 f"{self._proxy.error_text or reason}",
-                "check the ProxyCommand of the machine in ~/.ssh/config",
+                f"check the ProxyCommand of the machine in ~/.ssh/config{if_lost}",
             )
         return Unreachable(
             f"{self.host.name}: no SSH connection to {place}{way}: {reason}",
-            f"check that an SSH server is running at {place}",
+            f"check that an SSH server is running at {place}{if_lost}",
         )
 
     # -- logging in --------------------------------------------------------------------------------------------------

@@ -21,6 +21,7 @@ from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import with_noun
 from logctl.admin.nodes.local_node import local_nodes_of
 from logctl.admin.nodes.rolling import (
+    NODE_TIMEOUT_S,
     NodeService,
     RollingArguments,
     RollingFacts,
@@ -184,6 +185,15 @@ class LocalNodeService:
             )
 
 
+def restart_timeout_s(session: Session, arguments: RollingArguments) -> float:
+    """Return how long a restart waits for its node: --node-timeout, else a given --timeout, else the long default."""
+    if node_timeout_s := arguments.get("timeout_s"):
+        return node_timeout_s
+    if session.has_chosen_timeout:
+        return session.timeout_s
+    return max(NODE_TIMEOUT_S, session.timeout_s)
+
+
 def rolled(
     cluster: Cluster, resource: Resource, service: NodeService, arguments: RollingArguments, deadline: Deadline
 ) -> Generator[Event, None, ExplainedOutcomes]:
@@ -202,4 +212,5 @@ def restart_node(session: Session, arguments: RestartArguments, dry: bool) -> Ou
     if dry:
         return {}
     resource = _named(int(arguments["node_id"]), int(arguments["since_ms"]), arguments["log_dir"])
+    arguments = {**arguments, "timeout_s": restart_timeout_s(session, arguments)}
     return rolled(session.cluster, resource, LocalNodeService(session.cluster, arguments), arguments, session.deadline)

@@ -34,7 +34,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
 
 NODE_TIMEOUT_S: Final = 600.0
-"""For a node on another machine, whose unit may take 300 s to stop, and for a node that changes its engine."""
+"""A node's unit may take 300 s to stop, and its start may have to recover large logs."""
 _REQUEST_S: Final = 10.0
 _VOTER_LAG_MS: Final = 10_000
 _BLOCKING_HINT: Final = (
@@ -68,7 +68,7 @@ class RollingArguments(TypedDict):
 
 class RollingOptions(NamedTuple):
     """`blocking`: stop a node even if clients are interrupted. `timeout_s`: the longest time without progress for a
-    node; None for the timeout of the command."""
+    node; None leaves the choice to the step."""
 
     blocking: bool = False
     timeout_s: float | None = None

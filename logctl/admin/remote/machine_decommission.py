@@ -6,9 +6,10 @@
     broker.forget
     node-settings.edit                               the other machines learn the new voters
 
-A machine that cannot be reached keeps its steps. They fail, and so name what is left; a broker that is down is
-unregistered all the same. No step can be undone: without the removed node, taking back the spare's role or vote would
-endanger the quorum. `node install` brings the machine back.
+A machine is lost if it cannot be reached and its broker is down. The plan then has no steps on that machine, and warns
+of what is left. An unreachable machine whose broker runs keeps its steps, which fail. No step can be undone: without
+the removed node, taking back the spare's role or vote would endanger the quorum. `node install` brings the machine
+back.
 """
 
 from __future__ import annotations
@@ -82,12 +83,13 @@ class MachineDecommission(NamedTuple):
         moves = [step for step in plan.steps if step.action not in ("voter.add", "voter.remove", "broker.forget")]
         votes = [step for step in plan.steps if step.action in ("voter.add", "voter.remove")]
         forget = [step for step in plan.steps if step.action == "broker.forget"]
-        promotion, machine = self._promotion(snapshot, is_running), self._machine_steps(state)
+        is_lost = "unreachable" in state and not is_running
+        promotion, machine = self._promotion(snapshot, is_running), [] if is_lost else self._machine_steps(state)
         # The spare can restart while the node still serves, or else once the node's replicas have been replaced.
         steps = [*promotion.steps, *moves] if is_running else [*moves, *promotion.steps]
-        if "unreachable" in state and not is_running:  # only a safe step is begun after the machine's steps failed
-            forget = [step._replace(risk=Risk.SAFE) for step in forget]
         steps += [*votes, *machine, *forget]
+        if not steps and is_lost:
+            return plan._replace(notes=(f"node {self.host.node_id} is not in the cluster; {self._if_lost(state)}",))
         if not steps:
             note = f"node {self.host.node_id} is not in the cluster, and {self.host.name} has no node in use"
             return plan._replace(notes=(note,))
@@ -144,8 +146,18 @@ class MachineDecommission(NamedTuple):
             ),
         ]
 
+    def _if_lost(self, state: Mapping[str, Any]) -> str:
+        host = self.host
+        return (
+            f"{state['unreachable']}; if the machine is lost, delete {host.name} from the inventory once its node is "
+            f"removed; if the machine returns, node {host.node_id} registers again: run "
+            f"`logctl node decommission {host.node_id} --drain` to {left_to_do(host)}"
+        )
+
     def _warnings(self, snapshot: Snapshot, state: Mapping[str, Any], is_replaced: bool) -> Iterator[str]:
-        if "unreachable" in state:
+        if "unreachable" in state and self.host.node_id not in snapshot.brokers:
+            yield self._if_lost(state)
+        elif "unreachable" in state:
             yield f"{state['unreachable']}; unless the machine answers, this is left to do: {left_to_do(self.host)}"
         if not is_replaced:
             advice = "to keep the number of voters, first install another machine with `logctl node install`"

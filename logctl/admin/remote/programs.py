@@ -343,15 +343,17 @@ class _ReplacedService(RemoteService):
             self._restart_with(self._replaced, None, deadline)
         return self._replaced is not None
 
-    def verify(self) -> None:
-        """Raises OperationFailed if the process has another program, as with a drop-in that overrides the unit."""
+    def verify(self) -> str:
+        """Return the name of the running program. Raises OperationFailed if the process has another program, as with
+        a drop-in that overrides the unit."""
         installed = installation_of(self.nodes, self.host)
+        wanted = self._wanted.text(installed.machine.builds)
         if installed.program != self._wanted or not installed.is_running:
-            wanted = self._wanted.text(installed.machine.builds)
             raise OperationFailed(
                 f"{self.host.name}: the restarted node does not run the planned program, which is {wanted}",
                 f"check the node's systemd unit with `systemctl cat {self.host.service}` on the machine",
             )
+        return wanted
 
     def _restart_with(self, program: NodeProgram, data: bytes | None, deadline: Deadline) -> None:
         nodes, host, places = self.nodes, self.host, places_of(self.host)
@@ -423,8 +425,9 @@ def _replacing(session: Session, wanted: NodeProgram, data: bytes | None, argume
     cluster, deadline = session.cluster, session.deadline
 
     def step(service: _ReplacedService) -> RunningAction:
-        outcomes = yield from rolled(cluster, Resource(_KIND, arguments["node"]), service, arguments, deadline)
-        service.verify()
+        resource = Resource(_KIND, arguments["node"])
+        outcomes = yield from rolled(cluster, resource, service, arguments, deadline)
+        outcomes.sentences[resource] = f"the node on {resource.name} now runs {service.verify()}"
         return outcomes
 
     with machines_of(session) as nodes:

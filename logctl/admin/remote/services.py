@@ -13,20 +13,21 @@ from typing import Final, NamedTuple, NotRequired
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Operation, Risk, SimpleOperation, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.restart import restart_plan, rolled
+from logctl.admin.nodes.restart import restart_plan, restart_timeout_s, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.events import last_event, refuse_failure
-from logctl.admin.remote.expected_change import ExpectedChange, verify_change
+from logctl.admin.remote.expected_change import ExpectedChange, is_repetition, remember_change, verify_change
 from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.identity import verify_identity
+from logctl.admin.remote.lost_machines import lost_machines
 from logctl.admin.remote.machines import machines_of, observe_each
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import decommissioned, survey
 from logctl.client.deadline import Deadline
-from logctl.common.errors import OperationFailed, Unreachable, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 _KIND: Final = "service"
 
@@ -95,6 +96,34 @@ class RemoteService:
         )
 
 
+class _InstallingService(RemoteService):
+    """A service whose command installs a certificate or version. `is_current`: the command has installed what the
+    node already runs, so the node is not restarted."""
+
+    def __init__(
+        self, session: Session, nodes: RemoteNodes, arguments: RestartServiceArguments, expected: ExpectedChange
+    ) -> None:
+        super().__init__(nodes, host_named(nodes, arguments["node"]), arguments["since"], arguments["command"])
+        self._session, self._expected = session, expected
+        self.is_current = False
+
+    def prepare(self, deadline: Deadline) -> bool:
+        must_restart = super().prepare(deadline)
+        if self._command and self._run:
+            subject = self._expected["subject"]
+            self.is_current = is_repetition(self._session, self.nodes, self.host, subject, self._command, self._pid)
+        return must_restart and not self.is_current
+
+    def verify(self) -> None:
+        """Raise OperationFailed if the restarted node is unchanged."""
+        if verify_change(self._session, self.nodes, self.host, self._expected) and self._command:
+            remember_change(self._session, self.nodes, self.host, self._expected["subject"], self._command, self._pid)
+
+    @property
+    def _pid(self) -> str:
+        return self._run.partition("-")[0]
+
+
 class InventoryNodes(NamedTuple):
     """The machines of a rolling operation in their order, with the run of each service by the machine's name."""
 
@@ -153,12 +182,8 @@ def _in_use(
     left_out = {name for name, machine in found.machines.items() if machine.is_decommissioned}
     if are_named and left_out:
         raise decommissioned(nodes.hosts[min(left_out)])
-    for name, failure in () if are_named else found.failures.items():
-        if isinstance(failure, Unreachable):
-            session.cluster.warn_operator(
-                f"{name} is left out: its node has no replicas and no vote, and {failure.message}"
-            )
-            left_out.add(name)
+    if not are_named:
+        left_out |= lost_machines(session, nodes.hosts, found.failures, facts.members)
     return [host for host in hosts if host.name not in left_out]
 
 
@@ -227,9 +252,20 @@ def restart_service(session: Session, arguments: RestartServiceArguments, dry: b
 
 def _restarting(session: Session, arguments: RestartServiceArguments) -> RunningAction:
     name, since = arguments["node"], arguments["since"]
+    resource, expected = _resource(name, since), arguments.get("expected")
+    arguments = {**arguments, "timeout_s": restart_timeout_s(session, arguments)}
     with machines_of(session) as nodes:
-        service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
-        outcomes = yield from rolled(session.cluster, _resource(name, since), service, arguments, session.deadline)
-        if expected := arguments.get("expected"):
-            verify_change(session, nodes, service.host, expected)
+        if not expected:
+            plain = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
+            return (yield from rolled(session.cluster, resource, plain, arguments, session.deadline))
+        service = _InstallingService(session, nodes, arguments, expected)
+        outcomes = yield from rolled(session.cluster, resource, service, arguments, session.deadline)
+        if service.is_current:
+            outcomes.seen[resource] = {"restarted": True, BY_STEP: True}  # the state that ends the step
+            outcomes.sentences[resource] = (
+                f"the node on {name} was not restarted: it already has the {expected['subject']} that the command "
+                "installs"
+            )
+        else:
+            service.verify()
         return outcomes

@@ -224,6 +224,8 @@ def changing(command: Callable[..., Operation | Unresolved]) -> Command:
         if common["plan_file"] is not None:
             _warn_of_arguments_beside_plan(common["place"], own.keys() - {"data"})
         with connected(target_of(common, own.get("data")), common["timeout"]) as session:
+            if _is_typed(common["place"], "timeout"):  # also with the value of the default
+                session = session._replace(has_chosen_timeout=True)
             if common["plan_file"] is not None:
                 return carry_out_file(session, common["plan_file"], flags)
             return change(session, command(session, **own), flags)

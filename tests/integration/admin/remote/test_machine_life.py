@@ -89,8 +89,8 @@ def test_a_voter_is_replaced_by_a_spare_machine_and_installed_again(site: SshSit
     site.save()
     wait_until(lambda: "(2, 3, 4)" in run_command("node", "decommission", "1", "--dry-run").out, "the preview", 60)
     lost = run_command("node", "decommission", "1", "-y", "--timeout", "60")
-    assert (lost.code != 0, "k1.service on k1" in lost.err) == (True, True), lost.err
+    assert (lost.code, "k1.service on k1" in lost.out + lost.err) == (0, True), lost.err
     del site.nodes["k1"]["port"]
     site.save()
-    succeeds("audit", "resume", "last", "-y")
+    succeeds("node", "decommission", "1", "--drain", "-y")
     assert (site.folder / "k1/removed-data.2/meta.properties").exists()

@@ -86,9 +86,11 @@ def test_a_rotation_stops_at_the_first_unchanged_certificate(site):
     with rolling_restart(cluster):
         cluster.play("rotate-tls-certificates", install="renew", blocking="true")
     assert renewed(cluster) == {1, 2, 3}
+    with restarts(cluster, 0):
+        assert "not restarted" in cluster.play("rotate-tls-certificates", install="renew", blocking="true").err
     with cluster.live_clients(), restarts(cluster, 1):
         assert (
-            "same certificate" in cluster.play("rotate-tls-certificates", install="renew", blocking="true", code=1).err
+            "same certificate" in cluster.play("rotate-tls-certificates", install="true", blocking="true", code=1).err
         )
     assert renewed(cluster) == {1, 2, 3}
 
@@ -141,6 +143,19 @@ def test_an_upgrade_that_began_on_one_node_is_done_when_all_builds_agree(site):
     assert upgraded(cluster) == {1}
     cluster.play("rolling-upgrade", install="upgrade", blocking="true")
     assert upgraded(cluster) == {1, 2, 3}
+
+
+@pytest.mark.judges("rolling-upgrade")
+@pytest.mark.clusters("logctl")
+def test_a_repeated_upgrade_restarts_nodes_only_for_a_newer_build(site):
+    cluster, machines = site
+    prepare_upgrade(cluster, machines)
+    cluster.play("rolling-upgrade", install="upgrade", blocking="true")
+    with restarts(cluster, 0):
+        assert "not restarted" in cluster.play("rolling-upgrade", install="upgrade", blocking="true").err
+    (cluster.home / "new/logctl/COMMIT").write_text("b" * 40)
+    with restarts(cluster, 3):
+        cluster.play("rolling-upgrade", install="upgrade", blocking="true")
 
 
 @pytest.mark.judges("rolling-upgrade")
