@@ -17,6 +17,7 @@ from logctl.admin.changes.executor import naming_bad_arguments
 from logctl.admin.changes.operation import Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import plan_kinds
 from logctl.admin.changes.snapshot import Observe, Snapshot, SnapshotRequest, observe
+from logctl.admin.configs.file_defaults import FILE_DEFAULTS
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import RuledAction, plugins
 
@@ -73,10 +74,16 @@ def with_effects(plan: Plan, read: Observe, forecast: TopicForecast | None) -> P
 
 
 def _rated(step: _Step, context: StepContext) -> tuple[_Step, list[Effect]]:
-    """Return the step with its risk, and its effects. A machine's or a service's step keeps the planner's risk."""
+    """Return the step with its risk, and its effects. A machine's or a service's step keeps the planner's risk,
+    unless the defaults that the step gives to topics have a higher risk."""
     if ruled := _ruled_actions().get(step.action):
         declared = on_each(ruled.kind, ruled.argument, step.risk, deletes=ruled.is_deletion)
         return step, list(declared(step.arguments, context))
+    if FILE_DEFAULTS in step.arguments:
+        from logctl.admin.configs.effects import topic_effects
+
+        of_topics: list[Effect] = [effect for transition in context.transitions for effect in topic_effects(transition)]
+        return step._replace(risk=max([step.risk, *(effect.risk for effect in of_topics)])), of_topics
     if not (own_effects := action_facts(step.action).effects):
         return step, []
     effects = list(own_effects(step.arguments, context))

@@ -1,12 +1,12 @@
 """Computes the topics as steps will leave them, for the assessment, the site's rules and the previews of playbooks.
 
 Only the steps' arguments count, because these are what the executor sends, also for an undo or an edited plan file.
-An edit of a broker's setting becomes a transition of each topic that may inherit the setting.
+An edit of a broker's setting, also in its file, becomes a transition of each topic that may inherit the setting.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import copy
 from itertools import chain
@@ -16,6 +16,7 @@ from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.operation import Step, Undo
 from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState, TopicTransition
 from logctl.admin.configs.effects import setting_edits
+from logctl.admin.configs.file_defaults import FILE_DEFAULTS, FileDefaultsChange
 from logctl.admin.configs.inheritance import BROKER_SETTINGS, STATIC, TOPIC_SETTINGS
 from logctl.admin.configs.losses import LIMITS, POLICY
 from logctl.admin.effects.topic_reader import FACTOR, PARTITIONS, TopicReader
@@ -52,6 +53,9 @@ class TopicForecast:
                     names.update([entity.name] if entity.kind == "topic" else ())
                     settings.update(edits)
                     reaches_all |= entity.kind != "topic"
+                if change := step.arguments.get(FILE_DEFAULTS):
+                    settings.update(change["after"])
+                    reaches_all |= self._reader.is_answering
                 if creation := _creation_if_absent(step):
                     names.add(creation["name"])
                 if self._is_complete:
@@ -71,6 +75,9 @@ class TopicForecast:
         for entity, edits in _topic_edits(step):
             if entity.kind != "topic":
                 self._broker_edits = self._with_broker_edits(entity, edits)
+        if change := step.arguments.get(FILE_DEFAULTS):
+            file = Entity(STATIC, str(change["broker"]))
+            self._broker_edits = {**self._broker_edits, file: self._broker_edits.get(file, {}) | change["after"]}
         return transitions
 
     def transitions(self, step: Step | Undo) -> Iterator[TopicTransition]:
@@ -91,6 +98,8 @@ class TopicForecast:
                 yield from self._inheriting(entity, edits)
             elif before := self._topic(entity.name):
                 yield TopicTransition(before, self._configured(before, edits), entity, frozenset(edits))
+        if change := step.arguments.get(FILE_DEFAULTS):
+            yield from self._inheriting_from_file(change)
 
     def _topic(self, name: str) -> TopicState | None:
         return self.changed.get(name, self._reader.topics.get(name))
@@ -121,7 +130,7 @@ class TopicForecast:
     def _levels(self, broker: int, edits: Mapping[Entity, _Edits]) -> dict[str, _Edits]:
         """Return a broker's defaults by level, after these edits."""
         levels: dict[str, _Edits] = {name: {**own} for name, own in self._reader.defaults([broker])[broker].items()}
-        for entity in (Entity("broker", str(broker)), ALL_BROKERS):
+        for entity in (Entity(STATIC, str(broker)), Entity("broker", str(broker)), ALL_BROKERS):
             for name, value in edits.get(entity, {}).items():
                 levels.setdefault(name, {})[entity.kind] = value
         return levels
@@ -151,17 +160,49 @@ class TopicForecast:
             levels = self._levels(broker, edited) if entity == ALL_BROKERS else {}
             names = (name for name in edits if levels.get(name, {}).get("broker") is None)
             alike.setdefault(tuple((name, old.get(name), new.get(name)) for name in names), []).append(broker)
-        topics = {**self._reader.topics, **self.changed}
         for values, group in filter(lambda item: item[0], alike.items()):
-            future = TopicState(OTHER_TOPICS, inherited=self._defaults(group[0], self._broker_edits), is_new=True)
-            for topic in (future, *filter(None, map(topics.get, sorted(topics)))):
-                holders = {*chain(*topic.replicas.values()), *self._reader.hidden_brokers.get(topic.name, ())}
-                is_on_stopped_broker = entity == ALL_BROKERS and not holders.issubset(brokers)
-                if not holders or holders.intersection(group) or is_on_stopped_broker:
-                    before = topic._replace(inherited={**topic.inherited, **{name: old for name, old, _ in values}})
-                    after = topic._replace(inherited={**topic.inherited, **{name: new for name, _, new in values}})
-                    reaching = frozenset(name for name, _, _ in values if name not in topic.own)
-                    yield TopicTransition(before, after, entity, reaching)
+            yield from self._reached(entity, values, group, self._defaults(group[0], self._broker_edits), brokers)
+
+    def _inheriting_from_file(self, change: FileDefaultsChange) -> Iterator[TopicTransition]:
+        """Yield the transitions that a broker's next start brings. A dynamic value hides the file's value. The file's
+        old values count where the broker does not run; without a cluster, the change reaches unknown topics."""
+        broker, old, new = change["broker"], change["before"], change["after"]
+        entity = Entity("broker", str(broker))
+        if not self._reader.is_answering:
+            unknown = TopicState(OTHER_TOPICS, inherited=old, is_hidden=True)
+            yield TopicTransition(unknown, unknown._replace(inherited=new), entity, frozenset(new))
+            return
+        is_running = broker in self._reader.running
+        asked = broker if is_running else self._reader.running[0]
+        levels, values = self._levels(asked, self._broker_edits), []
+        for name in new:
+            own = levels.get(name, {})
+            if not is_running:
+                own = {"all": own.get("all")}
+            if own.get("all") is None and own.get("broker") is None:
+                values.append((name, own.get(STATIC) or old[name], new[name]))
+        if values:
+            yield from self._reached(entity, values, [broker], self._defaults(asked, self._broker_edits), [broker])
+
+    def _reached(
+        self,
+        entity: Entity,
+        values: Sequence[tuple[str, str | None, str | None]],
+        group: Collection[int],
+        defaults: Mapping[str, str],
+        running: Collection[int],
+    ) -> Iterator[TopicTransition]:
+        """Yield the transitions of the topics on a group of brokers. `values`: each name, its old and its new value."""
+        topics = {**self._reader.topics, **self.changed}
+        future = TopicState(OTHER_TOPICS, inherited=defaults, is_new=True)
+        for topic in (future, *filter(None, map(topics.get, sorted(topics)))):
+            holders = {*chain(*topic.replicas.values()), *self._reader.hidden_brokers.get(topic.name, ())}
+            is_on_stopped_broker = entity == ALL_BROKERS and not holders.issubset(running)
+            if not holders or holders.intersection(group) or is_on_stopped_broker:
+                before = topic._replace(inherited={**topic.inherited, **{name: old for name, old, _ in values}})
+                after = topic._replace(inherited={**topic.inherited, **{name: new for name, _, new in values}})
+                reaching = frozenset(name for name, _, _ in values if name not in topic.own)
+                yield TopicTransition(before, after, entity, reaching)
 
 
 def _edited(name: str, value: str | None, edit: Any) -> str | None:

@@ -76,6 +76,16 @@ class TopicReader:
             self.topics[topic.name] = state._replace(is_hidden=topic.name in refused)
 
     @cached_property
+    def is_answering(self) -> bool:
+        """Whether a broker answers. The files of machines can be changed while the cluster is down."""
+        from logctl.admin.remote.joining import has_listening_server
+
+        with suppress(LogctlError):
+            cluster = self._session.cluster
+            return has_listening_server(cluster) and bool(cluster.refresh(self._patience(), ()).brokers)
+        return False
+
+    @cached_property
     def running(self) -> list[int]:
         cluster = self._session.cluster
         return sorted(cluster.brokers or cluster.refresh(self._session.deadline, ()).brokers)

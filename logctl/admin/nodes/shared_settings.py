@@ -37,6 +37,7 @@ _ONLY_INHERITED: Final = (
 )  # fmt: skip
 """A difference is no fault: these settings only tune, or act once, when an internal topic is created. Brokers may reach
 one store of tiered storage by different URLs."""
+SHARED_NAMES: Final = tuple(unit for name in (*_COMPARED, *_ONLY_INHERITED) for unit in _DURATIONS.get(name, (name,)))
 
 BrokerSettings = Mapping[int, Mapping[str, Config]]
 
@@ -73,10 +74,9 @@ def read_shared_settings(
     cluster: Cluster, deadline: Deadline, optional: Container[int] | None = None
 ) -> BrokerSettings:
     """Read the settings that should be equal on all brokers. Raises as `broker_settings`."""
-    names = [spelling for name in (*_COMPARED, *_ONLY_INHERITED) for spelling in _spellings(name)]
     return {
         broker: {config.name: config for config in configs if config.value is not None}
-        for broker, configs in broker_settings(cluster, deadline, names, optional).items()
+        for broker, configs in broker_settings(cluster, deadline, SHARED_NAMES, optional).items()
     }
 
 
@@ -108,21 +108,32 @@ def _in_force(name: str, settings: BrokerSettings) -> Iterator[tuple[int, Config
             yield broker, config
 
 
-def inherited_settings(settings: BrokerSettings, given: Collection[str]) -> dict[str, str]:
-    """The values in the brokers' settings files, for a new node that has the settings `given`. Where the files
+def inherited_settings(
+    settings: BrokerSettings, given: Collection[str], files: Mapping[int, Mapping[str, str]] = {}
+) -> dict[str, str]:
+    """Return the values in the brokers' settings files, for a new node that has the settings `given`. Where the files
     disagree, the most frequent value counts, then that of the lowest id. Dynamic values reach the node by themselves.
+
+    `files`: the files that were read, by node id. They count in place of what those brokers were started with.
     """
+    started = {
+        broker: {name: value for name, config in configs.items() if (value := file_value(config)) is not None}
+        for broker, configs in settings.items()
+    }
+    peers = [file for _, file in sorted({**started, **files}.items())]
     inherited: dict[str, str] = {}
     for name in (*_COMPARED, *_ONLY_INHERITED):
-        in_files = (_in_file(name, configs) for _, configs in sorted(settings.items()))
         if not any(spelling in given for spelling in _spellings(name)):
+            in_files = (_in_file(name, file) for file in peers)
             inherited.update(entry for entry, _ in Counter(filter(None, in_files)).most_common(1))
     return inherited
 
 
-def _in_file(name: str, configs: Mapping[str, Config]) -> tuple[str, str] | None:
-    for spelling in _spellings(name):
-        for layer in configs[spelling].layers if spelling in configs else ():
-            if layer.source == "settings file" and layer.name == spelling and layer.value is not None:
-                return spelling, layer.value
-    return None
+def _in_file(name: str, file: Mapping[str, str]) -> tuple[str, str] | None:
+    return next(((spelling, file[spelling]) for spelling in _spellings(name) if spelling in file), None)
+
+
+def file_value(config: Config) -> str | None:
+    """Return the value that the setting had in the broker's settings file when the broker started."""
+    in_file = (layer for layer in config.layers if layer.source == "settings file" and layer.name == config.name)
+    return next((layer.value for layer in in_file), None)

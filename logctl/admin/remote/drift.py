@@ -1,4 +1,5 @@
-"""`node diff`: the lines in which the files of installed nodes differ from the inventory.
+"""`node diff`: the lines in which the files of installed nodes differ from the inventory, and the running brokers from
+those files.
 
 A machine is compared with the files that a new installation would write. The quorum's addresses are those of the
 present voters; the replication defaults depend on the cluster at the time of the installation, and count only where
@@ -32,6 +33,7 @@ from logctl.admin.remote.node_settings import (
     roles_in,
 )
 from logctl.admin.remote.quorum_settings import present_voters, servers_edit
+from logctl.admin.remote.running_settings import RunningSettings, awaiting_restart, overrides, read_running_settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, survey
 
 _FROM_CLUSTER: Final = (STATIC_VOTERS, BOOTSTRAP_SERVERS, *REPLICATION)
@@ -56,12 +58,41 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     found, hosts = _without_decommissioned(session, found), _with_present_voters(session, hosts, found)
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     items += _build_differences(hosts, builds)
+    of_brokers, remedies = _compared_with_brokers(session, hosts, found)
+    items += of_brokers
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
     empty = matching if checked else "nothing was compared: no machine in the inventory has a node_id and a node"
     listed = [_listed_build(name, machine) for name, machine in builds.machines.items()]
     view = DRIFT.view(items, {**found.failures, **builds.failures}, builds=listed)
-    return view._replace(empty=empty, footnotes=_build_notes(builds))
+    return view._replace(empty=empty, footnotes=[*remedies, *_build_notes(builds)])
+
+
+def _compared_with_brokers(
+    session: Session, hosts: Mapping[str, RemoteHost], found: SiteSurvey
+) -> tuple[list[MachineDifference], list[str]]:
+    """Return the pending restarts and the overridden settings as rows, and the sentences that explain them."""
+    files = {name: settings for name, settings in found.installed().items() if "broker" in roles_in(settings)}
+    running = read_running_settings(session) if files else RunningSettings({})
+    rows, sentences, pending = [], [], []
+    for name, file in files.items():
+        host, path = hosts[name], places_of(hosts[name]).settings
+        node_id, lines = int(host.node_id or 0), setting_lines(found.machines[name].settings_text or "", name)
+        for setting, started in awaiting_restart(file, running.brokers.get(node_id, {})):
+            shown, wanted = (None if text is None else masked(setting, text) for text in (started, file.get(setting)))
+            rows.append(_row(name, "running", path, (lines.get(setting), setting, shown, wanted, False)))
+            pending.append(name)
+        for override in overrides(host.settings, file, running.reaching(node_id)):
+            setting, shown = override.name, f"{override.winner}={override.value}"
+            rows.append(_row(name, "override", path, (lines.get(setting), setting, shown, override.wanted, False)))
+            sentences.append(override.sentence(name, node_id))
+    if pending:
+        names = ", ".join(dict.fromkeys(pending))
+        sentences.insert(0, f"{names}: a restart is pending for changed settings: run `logctl node restart --rolling`")
+    if silent := [name for name in files if hosts[name].node_id not in running.brokers]:
+        reason = running.failure or "no answer"
+        session.front_end.note(f"the running settings of {', '.join(silent)} were not compared: {reason}")
+    return rows, list(dict.fromkeys(sentences))
 
 
 def _listed_build(name: str, machine: MachineBuilds) -> ListedMachineBuild:

@@ -28,6 +28,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.configs.file_defaults import FILE_DEFAULTS, FileDefaultsChange, reversed_change
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.listings.units import size_text
 from logctl.admin.remote.executable import LogctlExecutable, digest_of
@@ -82,7 +83,7 @@ class PlannedNode(NamedTuple):
     """`settings`: all of them, after the installation. `edits`: for a settings file that exists; `stated` are those
     from the inventory. `format_flags`: the quorum's flags of `node format`. `has_admin`: the first user is formatted
     into this node. `awaited`: the nodes that the step waits for (`joining.py`).
-    `vote_listener`: the node gets a vote."""
+    `vote_listener`: the node gets a vote. `topic_defaults`: what the new settings change for topics."""
 
     host: RemoteHost
     machine: MachineSurvey
@@ -95,6 +96,7 @@ class PlannedNode(NamedTuple):
     has_admin: bool = False
     awaited: Mapping[str, Any] | None = None
     vote_listener: str = ""
+    topic_defaults: FileDefaultsChange | None = None
 
 
 class _PlannedFile(NamedTuple):
@@ -238,7 +240,12 @@ class InstallNodes(NamedTuple):
         if handover:
             sentence += f", and change the owner of the node's files from {handover['from']} to {run_as}"
         undo = _undo(host, previous, handover)
-        return Step(install.name, sentence, arguments, risk, (Resource(KIND, host.name),), undo)
+        step = Step(install.name, sentence, arguments, risk, (Resource(KIND, host.name),), undo)
+        if node.topic_defaults is None:
+            return step
+        if node.machine.settings_text is not None:
+            undo = undo._replace(arguments={**undo.arguments, FILE_DEFAULTS: reversed_change(node.topic_defaults)})
+        return step._replace(arguments={**arguments, FILE_DEFAULTS: node.topic_defaults}, undo=undo)
 
     def _lost_and_found(self, node: PlannedNode) -> Iterator[str]:
         """Warns once, when the directory is formatted. Raises Declined for a node that runs Apache Kafka."""

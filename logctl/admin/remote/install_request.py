@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.configs.file_defaults import FileDefaultsChange, file_defaults_change
 from logctl.admin.contexts.contexts import Context, command_config_of, path
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.shared_settings import SHARED_NAMES, inherited_settings
 from logctl.admin.nodes.voters import tolerance
 from logctl.admin.remote.executable import executable_at
 from logctl.admin.remote.executable_choice import choose_executable
 from logctl.admin.remote.formatting import formatting_of, with_loss
 from logctl.admin.remote.install import InstallNodes, PlannedNode
+from logctl.admin.remote.inventory_lines import inventory_advice
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.membership import Membership, initial_voters, membership_for, running_membership, static_voters
@@ -41,6 +45,7 @@ from logctl.admin.remote.node_settings import (
     with_listener_for_old_nodes,
 )
 from logctl.admin.remote.quorum_settings import present_voters, servers_edit, with_voter_settings
+from logctl.admin.remote.running_settings import RunningSettings, overrides, read_running_settings
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError
@@ -288,9 +293,10 @@ class _Site:
         refuse_other_service(host, machine)
         stated = {} if machine.settings_text is None else inventory_edits(host, machine.settings)
         base = self._generated(host) if machine.settings_text is None else machine.settings
+        inherited = self._inherited(host) if host.name in self._new else {}
         named = {**self._given, **dict.fromkeys(self._request.unset)}
         synonyms = (with_synonyms(named) - named.keys()) & {*base, *stated}
-        edits = {**stated, **dict.fromkeys(sorted(synonyms)), **named}
+        edits = {**inherited, **stated, **dict.fromkeys(sorted(synonyms)), **named}
         settings = {name: value for name, value in {**base, **edits}.items() if value is not None}
         roles, is_new = roles_in(settings), host.name in self._new
         if is_new:
@@ -299,6 +305,7 @@ class _Site:
             raise UsageError(f"super.users of {host.name} lacks {NODE_PRINCIPAL}, the principal of the nodes")
         formatting = formatting_of(machine, settings, has_cluster=membership is not None and not membership.is_new)
         node = PlannedNode(host, machine, settings, edits, stated, self._needs_certificate(host), formatting)
+        node = node._replace(topic_defaults=self._topic_defaults(host, settings))
         if membership is None:
             return node
         membership.check_roles(host, roles)
@@ -375,9 +382,44 @@ class _Site:
             settings = with_listener_for_old_nodes(host, settings)
         quorum = {} if STATIC_VOTERS in settings else membership.settings()
         replication = replication_settings(sum("broker" in membership.roles_of(other) for other in self._members))
-        for other in list(self._found.installed().values())[:1]:
-            replication |= {name: other[name] for name in REPLICATION if name in other}
         return settings | {name: value for name, value in (quorum | replication).items() if name not in settings}
+
+    # -- the other brokers ---------------------------------------------------------------------------------------------
+
+    @cached_property
+    def _running(self) -> RunningSettings:
+        if self._membership is not None and self._membership.is_new:
+            return RunningSettings({})
+        return read_running_settings(self._session)
+
+    def _of_peers(self, host: RemoteHost, given: Collection[str] = ()) -> dict[str, str]:
+        """Return the settings that the other brokers share, except those that are given in any unit."""
+        installed = self._found.installed()
+        files = {
+            int(peer.node_id or 0): installed[peer.name]
+            for peer in self._members
+            if peer.name != host.name and peer.name in installed
+        }
+        brokers = {node_id: file for node_id, file in files.items() if "broker" in roles_in(file)}
+        return inherited_settings(self._running.brokers, given, brokers or files)
+
+    def _inherited(self, host: RemoteHost) -> dict[str, str]:
+        """Return what a new node takes from the other brokers. Its engine must know the setting."""
+        machine = self._found.machines[host.name]
+        shared = self._of_peers(host, {*machine.settings, *host.settings, *self._given, *self._request.unset})
+        return {name: text for name, text in shared.items() if not any(setting_mistakes(host, machine, {name: text}))}
+
+    def _topic_defaults(self, host: RemoteHost, settings: Settings) -> FileDefaultsChange | None:
+        """Compare a broker's new settings with its file. A new broker is compared with the other brokers."""
+        before = self._found.machines[host.name].settings
+        if host.name in self._new:
+            if self._membership is None or self._membership.is_new:
+                return None
+            own = {name: text for name, text in settings.items() if name not in SHARED_NAMES}
+            before = own | self._of_peers(host)
+        return (
+            file_defaults_change(int(host.node_id or 0), before, settings) if "broker" in roles_in(settings) else None
+        )
 
     # -- for the preview -----------------------------------------------------------------------------------------------
 
@@ -398,7 +440,32 @@ class _Site:
         expiry = self.security.expiry_warnings() if any(node.needs_certificate for node in nodes) else ()
         source = self._request.config or ""  # a file may be Apache Kafka's, so its mistakes are only warnings
         mistakes = (error for node in nodes for error in setting_mistakes(node.host, node.machine, self._given, source))
-        return (*map(mistake_text, mistakes), *self._quorum_warnings(nodes), *self._login_warnings(nodes), *expiry)
+        of_settings = *map(mistake_text, mistakes), *self._inventory_warnings(), *self._override_warnings(nodes)
+        return (*dict.fromkeys(of_settings), *self._quorum_warnings(nodes), *self._login_warnings(nodes), *expiry)
+
+    def _inventory_warnings(self) -> Iterator[str]:
+        """Yield the settings that the installation writes and the inventory lacks."""
+        is_for_all = len(self._chosen) == len(self._members) > 1
+        for advice in inventory_advice(self._given, self._chosen, is_for_all=is_for_all):
+            yield f"`logctl node diff` reports the settings of --config until you {advice}"
+        for host in (host for host in self._chosen if host.name in self._new):
+            inherited = {name: text for name, text in self._inherited(host).items() if name not in REPLICATION}
+            for advice in inventory_advice(inherited, [host], is_for_all=True):
+                yield f"{host.name} inherits settings from the other brokers; {advice}"
+            if self._running.failure and not self._found.installed().keys() - {host.name}:
+                yield (
+                    f"{host.name} does not inherit the settings of the other brokers, such as their retention "
+                    f"({self._running.failure}): state those settings in the inventory"
+                )
+
+    def _override_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
+        """Yield the stated settings that another value will override."""
+        for node in nodes:
+            host, wanted = node.host, {**node.host.settings, **self._given}
+            wanted = {name: text for name, text in wanted.items() if node.settings.get(name) == text}
+            if wanted and "broker" in roles_in(node.settings):
+                found = overrides(wanted, node.settings, self._running.reaching(int(host.node_id or 0)))
+                yield from (override.sentence(host.name, host.node_id) for override in found)
 
     def _quorum_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
         membership = self._membership

@@ -31,6 +31,8 @@ MACHINE_KIND: Final = ResourceKind(
     observe=observe_machines,
     check_new_plan=checked_removal,
     preview_lines=file_lines,
+    changes_topics=True,
+    has_wide_consequences=True,
     shown_by="node logs",
     needs_broker=False,
 )

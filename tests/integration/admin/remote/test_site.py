@@ -131,7 +131,9 @@ def test_the_guide_prints_what_it_shows(site: SshSite) -> None:
     """The machines of the page are folders behind one sshd, and their services run as the present user."""
     page = "guides/remote.md"
     texts = {block.language: block.text for block in blocks(page)}
-    for node in yaml.safe_load(texts["yaml"])["contexts"]["prod"]["nodes"].values():
+    context = yaml.safe_load(texts["yaml"])["contexts"]["prod"]
+    site.defaults["settings"] = site.defaults.get("settings", {}) | context["node_defaults"]["settings"]
+    for node in context["nodes"].values():
         site.add(node["node_id"], rack=node["rack"])
 
     class SiteShell(Shell):

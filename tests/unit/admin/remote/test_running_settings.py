@@ -1,0 +1,61 @@
+"""Pending restarts, overridden settings, and what a new machine inherits from the files of its peers."""
+
+import pytest
+import yaml
+
+from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.nodes.shared_settings import inherited_settings
+from logctl.admin.remote.inventory_lines import inventory_advice
+from logctl.admin.remote.running_settings import RunningSettings, awaiting_restart, overrides
+from logctl.client.admin.configs import Config, Layer
+
+HOURS, MS, FILE = "log.retention.hours", "log.retention.ms", "settings file"
+
+
+def running(name, *layers):
+    layers = tuple(Layer(name, *layer) for layer in layers)
+    return {name: Config(name, layers[0].value, layers[0].source, False, False, False, "long", "", layers)}
+
+
+@pytest.mark.parametrize(
+    ("file", "layers", "pending"),
+    [
+        ({HOURS: "9"}, [("5", FILE)], [(HOURS, "5")]),
+        ({HOURS: "9"}, [("168", "default")], [(HOURS, "168")]),
+        ({}, [("5", FILE)], [(HOURS, "5")]),
+        ({HOURS: "5"}, [("7", "all brokers"), ("5", FILE)], []),
+        ({HOURS: "168"}, [("168", "default")], []),
+        ({HOURS: "${env:HOURS}"}, [("5", FILE)], []),
+    ],
+)
+def test_a_changed_file_awaits_a_restart(file, layers, pending):
+    assert list(awaiting_restart(file, running(HOURS, *layers))) == pending
+
+
+@pytest.mark.parametrize(
+    ("file", "layer", "remedies"),
+    [
+        ({}, ("5", "all brokers"), [f"logctl config unset --broker-defaults {MS}"]),
+        ({}, ("5", "broker"), [f"logctl config unset --broker 1 {MS}"]),
+        ({MS: "5"}, ("5", FILE), [f"logctl node install k1 --unset {MS}"]),
+        ({}, ("3600000", "all brokers"), []),
+    ],
+)
+def test_an_overriding_value_is_named_with_its_remedy(file, layer, remedies):
+    found = overrides({HOURS: "1"}, file, running(MS, layer))
+    assert [override.sentence("k1", 1).split("`")[1] for override in found] == remedies
+
+
+def test_only_cluster_wide_values_reach_a_new_broker():
+    configs = RunningSettings({1: running(MS, ("4", "broker"), ("5", "all brokers"))}).reaching(2)
+    assert [override.value for override in overrides({MS: "1"}, {}, configs)] == ["5"]
+
+
+def test_a_file_that_awaits_a_restart_is_inherited():
+    assert inherited_settings({1: running(HOURS, ("720", FILE))}, (), {1: {HOURS: "2160"}}) == {HOURS: "2160"}
+
+
+def test_the_advice_is_yaml_with_the_settings_that_the_inventory_lacks():
+    host = RemoteHost("k1", "k1", settings={HOURS: "1"})
+    [advice] = inventory_advice({HOURS: "1", "log.cleanup.policy": "compact,delete"}, [host], is_for_all=True)
+    assert yaml.safe_load(advice.split("`")[1]) == {"settings": {"log.cleanup.policy": "compact,delete"}}
