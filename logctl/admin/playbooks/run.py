@@ -81,7 +81,7 @@ from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
 from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStepRun
 from logctl.admin.playbooks.retries import StepDeclined, can_retry
 from logctl.admin.playbooks.rollback import NO_UNDO, PlansToTakeBack, StepToTakeBack, steps_to_take_back
-from logctl.admin.playbooks.run_lock import RunLock
+from logctl.admin.playbooks.run_lock import RunLock, needs_lock
 from logctl.admin.playbooks.runs import (
     BEGUN,
     FAILED,
@@ -195,11 +195,12 @@ class PlaybookRun:
 
     @contextmanager
     def _alone(self, planned: PlaybookPlan, *, changes: bool) -> Iterator[None]:
-        """Open the journal, and lock the cluster for `changes`. Raises Declined while another run holds the lock."""
+        """Open the journal, and take the locks that `changes` need. Raises Declined while another run holds a lock."""
         session, self._planned, self._record = self._session, planned, planned.record
         journal = Journal() if session.cluster.is_read_only else journal_to_write(session)
         self._writes = RunJournal(journal)
-        self._lock = RunLock(session, planned.cluster_id, journal.folder, self._playbook.name)
+        is_needed = needs_lock(self._playbook.steps) or not self._playbook.text  # another machine's text is unknown
+        self._lock = RunLock(session, planned.cluster_id, journal.folder, self._playbook.name, is_needed=is_needed)
         with ExitStack() as stack:
             stack.callback(self._lock.release)
             if changes:

@@ -1,4 +1,5 @@
-"""Lets one playbook run at a time change a cluster: a file excludes this machine's runs, and a lease all others."""
+"""Lets one playbook run at a time restart nodes or move replicas: a file excludes this machine's runs, and a lease all
+others. Every other playbook runs without the lock, so that an emergency never waits."""
 
 from __future__ import annotations
 
@@ -9,6 +10,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
 from logctl.admin.journal.cluster_lock import only_run_on
@@ -17,6 +19,7 @@ from logctl.admin.journal.lease import leased
 from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.journal.team_topics import LEASE_S
 from logctl.admin.playbooks.events import Events, PlaybookSees
+from logctl.admin.playbooks.model import ChangeStep, LoopStep, PlaybookStep, RemoteStep
 from logctl.client.consuming.group_member import GroupOccupied
 from logctl.client.deadline import Backoff
 from logctl.common.errors import Cancelled, Declined, LogctlError
@@ -24,6 +27,7 @@ from logctl.wire import errors
 
 GROUP: Final = PLAYBOOK_LOCK_GROUP
 _GROUPS_TOPIC: Final = "__consumer_offsets"
+_LOCKING_NOUNS: Final = ("cluster", "logdir", "node", "partition", "reassign")
 _TIMEOUT_S: Final = 20.0
 _NOT_EXCLUDED: Final = "the playbook runs without the lock against concurrent playbook runs by other operators"
 _NO_GROUPS: Final = (
@@ -32,17 +36,36 @@ _NO_GROUPS: Final = (
 )
 
 
-class RunLock:
-    """The lock of one run, which the run releases during a grace period. `folder` is the journal's folder."""
+def needs_lock(steps: tuple[PlaybookStep, ...]) -> bool:
+    """Return whether any step, also in a loop or an `undo`, can stop a node, or move replicas, leaders or votes. Such a
+    playbook holds the lock from its start and through its checks, because its steps rely on those checks."""
+    return any(_restarts_or_moves(step) or needs_lock(step.undo or ()) for step in steps)
 
-    def __init__(self, session: Session, cluster_id: str | None, folder: Path, playbook_name: str) -> None:
+
+def _restarts_or_moves(step: PlaybookStep) -> bool:
+    kind = step.kind
+    if isinstance(kind, LoopStep):
+        return needs_lock(kind.steps)
+    if isinstance(kind, ChangeStep):
+        return kind.noun in _LOCKING_NOUNS or "replicas.move" in find(kind.noun, kind.verb).actions.split()
+    return isinstance(kind, RemoteStep) and kind.verb != "read"
+
+
+class RunLock:
+    """The lock of one run, which the run releases during a grace period. `folder` is the journal's folder. Unless
+    `is_needed`, the lock is never taken."""
+
+    def __init__(
+        self, session: Session, cluster_id: str | None, folder: Path, playbook_name: str, *, is_needed: bool
+    ) -> None:
+        self._is_needed = is_needed
         self._session = session._replace(front_end=session.front_end._replace(warn=cache(session.front_end.warn)))
         self._cluster_id, self._folder, self._owner = cluster_id, folder, f"{playbook_name}, process {os.getpid()}"
         self._held: ExitStack | None = None
 
     def take(self) -> None:
         """Take the lock, unless this run holds the lock. Raises Declined while another run does."""
-        if self._held is None:
+        if self._is_needed and self._held is None:
             self._session.deadline.renew()
             with ExitStack() as stack:
                 stack.enter_context(only_run_on(self._cluster_id, self._folder, self._owner))

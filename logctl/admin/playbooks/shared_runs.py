@@ -24,6 +24,7 @@ from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
 from logctl.admin.playbooks.model import Playbook
 from logctl.admin.playbooks.reach import leaves_cluster
+from logctl.admin.playbooks.run_lock import needs_lock
 from logctl.admin.playbooks.runs import FAILED, PlaybookRecord, read_runs
 from logctl.common.errors import UsageError
 from logctl.common.system import shell_words
@@ -113,7 +114,7 @@ def repeated_run(session: Session, playbook: Playbook, values: Mapping[str, Any]
     wanted = cluster.cluster_id, text_digest(playbook.text), parameters_digest(values)
     records = read_runs(journal_to_read(cluster, whole=True)).records
     same = [record for record in records if (record.cluster_id, record.digest, record.parameters_digest) == wanted]
-    if same and same[-1].state in (INTERRUPTED, RUNNING) and _wait_for_run(session, same[-1]):
+    if same and same[-1].state in (INTERRUPTED, RUNNING) and _wait_for_run(session, playbook, same[-1]):
         same = [read_runs(journal_to_read(cluster, whole=True)).find(same[-1].run_id)]
         if same[-1].run_id not in same[-1].journal.open_ids:
             return None
@@ -131,7 +132,9 @@ def repeated_run(session: Session, playbook: Playbook, values: Mapping[str, Any]
     return None
 
 
-def _wait_for_run(session: Session, record: PlaybookRecord) -> bool:
+def _wait_for_run(session: Session, playbook: Playbook, record: PlaybookRecord) -> bool:
     """Wait for the leases of a run, its plan and its lock, which expire separately. Returns whether any was held."""
     plans = [plan.plan_id for plan in read_history(record.journal).records if plan.running and record.step_of(plan)]
-    return wait_for_leases(session, [record.run_id, *plans], [PLAYBOOK_LOCK_GROUP])
+    return wait_for_leases(
+        session, [record.run_id, *plans], [PLAYBOOK_LOCK_GROUP] if needs_lock(playbook.steps) else []
+    )

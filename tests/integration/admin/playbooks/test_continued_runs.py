@@ -7,6 +7,7 @@ from logctl.common.errors import Declined, OperationFailed, PartialFailure, Stal
 LIMIT = "{change: quota set, with: {user: NAME, limits: {producer_byte_rate: 1024}}}"
 SET = "{change: config set, with: {topic: NAME, settings: {max.message.bytes: 5000}}}"
 ASK = "{approve: Continue}"
+ELECT = "{change: partition elect, with: {preferred: true, everywhere: true}}"
 WORK = "{change: topic create, with: {topic: NAME-work}}"
 
 
@@ -60,14 +61,16 @@ def test_another_playbook_runs_during_an_approval_and_its_drift_ends_the_run(pla
     assert not topics(kafka, name)
 
 
-def test_a_report_runs_while_another_playbook_holds_the_lock(plan):
+def test_only_restarts_and_moves_are_refused_while_another_playbook_holds_the_lock(plan, kafka, name):
     def meanwhile(question):
         with pytest.raises(Declined, match="running on this cluster"):
-            plan(LIMIT).apply(yes=True)
+            plan(LIMIT, ELECT).apply(yes=True)
+        plan(LIMIT).apply(yes=True)
+        kafka.quota.unset(["producer_byte_rate"], user=name).apply(yes=True)
         return plan("{tell: fine}").apply().reports == ("fine",)
 
     assert (
-        plan(SET, f"{{for_each: [a, b], steps: [{ASK}]}}").apply(yes=True, approve=meanwhile).document["state"]
+        plan(SET, f"{{for_each: [a, b], steps: [{ASK}]}}", ELECT).apply(yes=True, approve=meanwhile).document["state"]
         == "done"
     )
 

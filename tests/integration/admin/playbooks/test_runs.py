@@ -224,8 +224,12 @@ def test_a_refused_step_ends_it_before_anything_is_changed(shell: PlaybookShell,
     assert shell.topic(name) is None
 
 
+ELECT = "  - {change: partition elect, with: {preferred: true, everywhere: true}}\n"
+"""A step that makes a playbook need the lock."""
+
+
 def test_two_runs_on_one_cluster_exclude_each_other(shell: PlaybookShell, name: str) -> None:
-    path = shell.write(f"  - change: topic create\n    with: {{topics: [{name}]}}\n")
+    path = shell.write(f"  - change: topic create\n    with: {{topics: [{name}]}}\n{ELECT}")
     cluster_id = shell.json("cluster", "info")["cluster_id"]
     with only_run_on(cluster_id, shell.home / "state" / "logctl", "ann's restart"):
         refused = shell("playbook", "run", path, "-y", code=5)
@@ -236,7 +240,7 @@ def test_two_runs_on_one_cluster_exclude_each_other(shell: PlaybookShell, name: 
 
 
 def test_a_run_from_another_machine_excludes_ours_until_it_ends(shell: PlaybookShell, name: str) -> None:
-    path = shell.write(f"  - change: topic create\n    with: {{topics: [{name}]}}\n")
+    path = shell.write(f"  - change: topic create\n    with: {{topics: [{name}]}}\n{ELECT}")
     shell("topic", "create", f"{name}-read")
     shell("group", "reset", "readers", "--topic", f"{name}-read", "--to-latest", "-y")
     with open_session(ClusterTarget(shell.address), 30) as session, held_by_group(session, "ann-at-far-1"):
@@ -249,7 +253,7 @@ def test_a_run_from_another_machine_excludes_ours_until_it_ends(shell: PlaybookS
 def test_a_cluster_that_never_had_a_group_is_named_with_a_way_out(shell: PlaybookShell, tmp_path: Path) -> None:
     with running_node(tmp_path / "fresh") as node:
         fresh = PlaybookShell(shell.commands, node.address, shell.home)
-        path = shell.write("  - change: topic create\n    with: {topic: orders, if_not_exists: true}\n")
+        path = shell.write("  - change: topic create\n    with: {topic: orders, if_not_exists: true}\n" + ELECT)
         warned = fresh("playbook", "run", path, "-y").err
         [way_out] = re.findall("`logctl (.*?)`", warned)
         fresh(*way_out.replace("TOPIC", "orders").split(), "-y")

@@ -8,6 +8,7 @@ from secrets import token_hex
 import pytest
 import yaml
 from confluent_kafka.admin import ConfigResource, ConfigSource
+from support.untidy.access import can_log_in
 from support.waiting import wait_until
 
 pytestmark = pytest.mark.judges("raise-replication-factor")
@@ -143,3 +144,23 @@ def test_the_rules_judge_the_temporary_minimum(untidy, topic, tmp_path):
     assert "min-isr.lower" not in untidy.run(*command, "--allow", "min-isr", "--dry-run", "-o", "json", env=env).out
     assert "overriding the rules" in untidy.run(*command, "--override-rules", "repair", env=env).err
     assert state(untidy, topic) == (3, None)
+
+
+def test_emergencies_run_during_the_move_and_another_move_does_not(untidy, topic):
+    untidy.add_user(topic, "write topic orders")
+    untidy.create_topic(full := f"{topic}-full", [(1, 2, 3)])
+    untidy.write(full, [(0, "key", "value")])
+    words = "playbook", "run", "raise-replication-factor", "-p", f"topic={topic}", "-p", "throttle=1KiB", "-y"
+    with subprocess.Popen([sys.executable, "-m", "logctl", *words], env=untidy.env) as run:
+        try:
+            wait_until(lambda: run.poll() or len(untidy.partitions(topic)[topic, 0].replicas) > 1, "the move to begin")
+            second = untidy.play("raise-replication-factor", topic="scratch", allow="moving", code=5)
+            assert "running on this cluster" in second.err
+            untidy.play("lock-out-credential", "--approve", user=topic)
+            assert not can_log_in(untidy, topic)
+            untidy.play("disk-nearly-full", topic=full, keep="1ms", full=0.000001, patience="1s", code=1)
+            assert (untidy.records(full), run.poll()) == ({}, None)
+        finally:
+            let_finish(untidy)
+            untidy.ask("delete_topics", [full])
+    assert run.returncode == 0
