@@ -2,7 +2,8 @@ name: retire-topic
 description: |
   Delete an unused topic and its ACLs, after a grace period in which the topic is blocked but keeps its records.
 
-  The run refuses a topic that a group is reading, or that had a write or a commit within `quiet`. In the grace period,
+  The run refuses a topic that a group is reading, or that had a write or a commit within `quiet`. A doubt stops the run
+  too, as in `logctl topic list --idle`: an empty topic, for example, may belong to a weekly job. In the grace period,
   deny ACLs stop reads and writes, so that a forgotten client fails while the records still exist; retention still
   applies. To reopen the topic, interrupt the run and use `logctl playbook rollback`.
 
@@ -14,6 +15,7 @@ parameters:
   topic: {type: topic, description: The topic to retire.}
   quiet: {type: duration, description: How long the topic must have been unused., default: 7d}
   grace: {type: duration, description: How long the topic is blocked before its deletion., default: 24h}
+  accept_doubt: {type: boolean, description: Go on although recent use cannot be ruled out., default: false}
 steps:
   - name: ${topic} exists, or was retired
     check: >-
@@ -26,34 +28,30 @@ steps:
   # The loop runs once. Its item keeps the sum of the end offsets, which every write raises, for the second check.
   - name: retire ${topic}
     when: topics.exists(t, t.name == topic)
-    for_each: "${[{'name': topic, 'written': sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest))}]}"
+    for_each: >-
+      ${[{'name': topic, 'at_ms': now_ms, 'written': sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest))}]}
     as: start
     steps:
       - name: ${topic} is no internal topic
         check: topic_usage.exists(t, t.name == topic && !t.internal && t.application == null)
         otherwise: >-
           the brokers, logctl or a Kafka Streams application need ${topic}; see `logctl topic describe ${topic}`
-      - name: ${topic} has no record newer than ${quiet}
-        check: >-
-          topic_usage.exists(t, t.name == topic
-          && (t.records == 0 || t.last_write_ms != null && t.last_write_ms < now_ms - to_ms(quiet)))
+      - name: ${topic} has had no write and no reader for ${quiet}
+        check: topic_activity.exists(t, t.name == topic && t.last_use_ms < now_ms - to_ms(quiet))
         otherwise: >-
-          ${topic} was written within ${quiet}, or its last write is unknown; see `logctl topic describe ${topic}`. Stop
-          the producers and wait, or lower the parameter quiet
-      - name: the last commits in ${topic} can be read
+          ${topic} was written within ${quiet}, or a group may still read it; see `logctl topic describe ${topic}`. Stop
+          the clients and wait, or lower the parameter quiet. If a group has left the topic for good, run
+          `logctl group delete-offsets GROUP --topic ${topic}`
+      - name: nothing leaves the use of ${topic} in doubt
+        when: "!accept_doubt"
         check: >-
-          topic_usage.exists(t, t.name == topic && t.readers_complete
-          && t.readers.all(r, r.running || r.last_commit_ms != null))
+          topic_activity.exists(t, t.name == topic
+          && t.doubts.all(d, d.at_ms != null && d.at_ms < now_ms - to_ms(quiet)))
         otherwise: >-
-          it is unknown when ${topic} was last read. That needs Describe on all groups and Read on __consumer_offsets;
-          see `logctl topic describe ${topic}`
-      - name: no group has read ${topic} for ${quiet}
-        check: >-
-          topic_usage.exists(t, t.name == topic && t.readers_complete
-          && t.readers.all(r, !r.running && r.last_commit_ms != null && r.last_commit_ms < now_ms - to_ms(quiet)))
-        otherwise: >-
-          a group may still read ${topic}; see `logctl topic describe ${topic}`. If a group has left the topic for good,
-          run `logctl group delete-offsets GROUP --topic ${topic}`
+          it is unknown whether ${topic} was used within ${quiet}:
+          ${topic_activity.filter(t, t.name == topic).map(t, t.doubts
+          .filter(d, d.at_ms == null || d.at_ms >= now_ms - to_ms(quiet)).map(d, d.reason).join('; ')).join('')}.
+          If you know that no client needs the topic, add `-p accept_doubt=true`
       - name: block reads and writes of ${topic}
         when: access.has_acls
         change: acl grant
@@ -75,9 +73,12 @@ steps:
       - name: ${topic} is still unused
         check: >-
           sum(log_offsets.filter(p, p.topic == topic).map(p, p.latest)) == start.written
-          && topic_usage.exists(t, t.name == topic && t.readers_complete && t.readers.all(r, !r.running
-            && r.last_commit_ms != null && r.last_commit_ms < now_ms - to_ms(quiet) - to_ms(grace)))
-        otherwise: ${topic} was used in the grace period, so the topic stays; see `logctl topic describe ${topic}`
+          && topic_activity.exists(t, t.name == topic && t.last_use_ms < now_ms - to_ms(quiet) - to_ms(grace)
+            && t.last_use_ms < start.at_ms
+            && t.doubts.all(d, d.at_ms == null ? d.hides_writes || accept_doubt : d.at_ms < start.at_ms))
+        otherwise: >-
+          ${topic} was used in the grace period, or its groups could not be checked, so the topic stays; see
+          `logctl topic describe ${topic}`
         on_failure: rollback
       - name: delete ${topic}
         change: topic delete

@@ -50,7 +50,8 @@ BY_TOPIC: Final = Narrowing("topic", "topics", "topics")
 class RowsFact(NamedTuple):
     """A playbook variable that holds the rows of a read with `arguments`. `fields`: the TypedDict of an entry;
     `of_row` makes an entry of a row, or a list of entries. A playbook's own variable takes precedence over a fact that
-    is not `reserved`. `caveat` gives a warning about the entries, or an empty text."""
+    is not `reserved`. `caveat` gives a warning about the entries, or an empty text. `completed` turns the entries
+    into those of `fields`, where that needs further requests."""
 
     name: str
     fields: type
@@ -59,6 +60,7 @@ class RowsFact(NamedTuple):
     arguments: Mapping[str, Any] = MappingProxyType({})
     caveat: Callable[[list[Any]], str] = lambda entries: ""
     narrowing: Narrowing | None = None
+    completed: Callable[[Session, list[Any]], list[Any]] = lambda session, entries: entries
 
 
 class SnapshotFact(NamedTuple):

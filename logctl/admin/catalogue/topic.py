@@ -18,6 +18,7 @@ from logctl.admin.catalogue.topic_arguments import (
     TopicRegex,
 )
 from logctl.admin.catalogue.topic_facts import (
+    ACTIVITY_FACT,
     TOPICS_FACT,
     USAGE_FACT,
 )
@@ -67,7 +68,7 @@ IdleWatch = Annotated[
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="'order*' -o json\n--idle 30d", fact=[TOPICS_FACT, USAGE_FACT])
+@read(LISTED, example="'order*' -o json\n--idle 30d", fact=[TOPICS_FACT, USAGE_FACT, ACTIVITY_FACT])
 def list_(
     session: Session,
     topics: TopicPatterns = (),

@@ -8,10 +8,12 @@ from logctl.admin.catalogue.read_registry import BY_TOPIC, RowsFact, SnapshotFac
 from logctl.admin.topics.listing import (
     ListedTopic,
 )
+from logctl.admin.topics.topic_use import TopicUse
 from logctl.admin.topics.usage_listing import TopicUsage
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Topic
+    from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.cluster_view import ClusterView
 
 
@@ -75,3 +77,17 @@ def _usage_facts(row: ListedTopic) -> TopicUsageFacts:
 USAGE_FACT = RowsFact(
     "topic_usage", TopicUsageFacts, _usage_facts, arguments={"usage": True}, narrowing=BY_TOPIC._replace(field="name")
 )
+
+
+class TopicActivityFacts(TopicUse):
+    name: str
+
+
+def _activity_facts(session: Session, topics: list[TopicUsageFacts]) -> list[TopicActivityFacts]:
+    from logctl.admin.topics.idle_topics import topic_uses
+
+    uses = topic_uses(session, {topic["name"]: topic for topic in topics}, since_ms=0)
+    return [{"name": name, **use} for name, use in uses.items()]
+
+
+ACTIVITY_FACT = USAGE_FACT._replace(name="topic_activity", fields=TopicActivityFacts, completed=_activity_facts)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
@@ -20,6 +19,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.partitions.partitions import parse_place
 from logctl.admin.partitions.unread import UnreadCount
 from logctl.admin.topics.sizes import topic_sizes
+from logctl.admin.topics.topic_use import last_use_ms
 from logctl.admin.topics.topic_writers import recent_writes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import memberless_text
@@ -137,15 +137,17 @@ def _deleted_topic(
         read_by = f"the groups that read it are unknown ({positions.doubt})"
     if owner is not None:
         read_by = f"{read_by}; " * bool(readers or unread.doubt) + f"the topic {owner.text}"
-    recent_ms = time.time() * 1000 - _RECENT_COMMIT_MS
-    is_read = any(
-        reader.is_running or commits_ms.get((reader.group.name, topic), 0) >= recent_ms
-        for reader in positions.readers(topic)
-    )
+    commit_times_ms = [commits_ms.get((reader.group.name, topic)) for reader in positions.readers(topic)]
+    is_running = any(reader.is_running for reader in positions.readers(topic))
+    is_read = last_use_ms(commit_times_ms, is_running, now_ms()) >= now_ms() - _RECENT_COMMIT_MS
+    is_emptied = records == 0 and any(end for _, end in (spans or {}).values())
+    if is_emptied:
+        read_by += "; the topic may still be written: all records were deleted, so the last write is unknown"
+    may_be_used = is_read or is_emptied or (records != 0 and unread.doubt)
     count = f", up to {counted(records, 'record')}" if records else ""
     return Consequence(
         "topic-deleted",
-        Severity.WARNING if owner or unread.counts or is_read or (records != 0 and unread.doubt) else Severity.NOTE,
+        Severity.WARNING if owner or unread.counts or may_be_used else Severity.NOTE,
         f"topic {topic} {size}{count}; {read_by}",
         {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, **unread.fields}
         | ({"application": owner.application} if owner else {}),

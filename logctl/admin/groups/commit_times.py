@@ -25,11 +25,11 @@ _RECORDS_AT_ONCE: Final = 20_000
 
 class GroupActivity(NamedTuple):
     """What the offsets topic shows of the recent activity of groups. `commits_ms`: the newest commit that was found, by
-    group and topic. `changed`: the groups with a record of their members. `searched`: the groups of which every record
-    in the wanted time was read."""
+    group and topic. `changed`: by group, the time of the newest record of its members. `searched`: the groups of which
+    every record in the wanted time was read."""
 
     commits_ms: dict[tuple[str, str], int]
-    changed: set[str]
+    changed: dict[str, int]
     searched: set[str]
 
 
@@ -37,7 +37,7 @@ def group_activity(
     cluster: Cluster, groups: Collection[str], deadline: Deadline, since_ms: int | None = None
 ) -> GroupActivity:
     """Return what these groups did since `since_ms`, or else in the topic's newest records. Failures leave gaps."""
-    activity = GroupActivity({}, set(), set())
+    activity = GroupActivity({}, {}, set())
     if not groups:
         return activity
     homes: dict[TopicPartition, set[str]] = {}
@@ -68,4 +68,4 @@ def _add_activity(activity: GroupActivity, records: Iterable[GroupRecord]) -> No
         if value is not None and key.place:
             activity.commits_ms[key.group, key.place[0]] = at_ms
         elif value is not None:
-            activity.changed.add(key.group)
+            activity.changed[key.group] = max(at_ms, activity.changed.get(key.group, 0))

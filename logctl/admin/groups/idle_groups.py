@@ -38,7 +38,7 @@ def idle_groups(session: Session, groups: Sequence[GroupOverview], idle_s: float
     deadline = Deadline(session.timeout_s, whole=session.deadline)
     activity = group_activity(session.cluster, empty, deadline, max(0, now_ms() - round(idle_s * 1000)))
     session.deadline.extend(deadline.elapsed_s)
-    active = activity.changed.union(name for name, _ in activity.commits_ms)
+    active = {*activity.changed, *(name for name, _ in activity.commits_ms)}
     result = IdleGroups([], {}, [group.name for group in memberless if group.name not in empty])
     for name in (name for name in empty if name not in active):
         doubt = f"it is unknown whether group {name} is idle"

@@ -205,4 +205,4 @@ def _from_rows(session: Session, read: RegisteredRead, fact: RowsFact) -> list[M
         session.cluster.warn_operator(caveat)
     for failure in view.errors.values():
         raise Unreachable(failure.message, failure.hint)  # `until` waits; no condition is judged on a part of the rows
-    return entries
+    return fact.completed(session, entries)

@@ -197,7 +197,9 @@ def test_the_runbooks_without_an_authorizer(new_untidy):
     assert "need an authorizer" in onboard(cluster, "new", "secret", reads="open", code=1).err
     assert list(cluster.ask("describe_user_scram_credentials")) == ["leaked"]
     cluster.play("offboard-service", "--approve", user="leaked")
-    assert "not blocked" in cluster.play("retire-topic", "--approve", topic="open", grace="1ms").out
+    assert (
+        "not blocked" in cluster.play("retire-topic", "--approve", topic="open", grace="1ms", accept_doubt="true").out
+    )
     assert (cluster.ask("describe_user_scram_credentials"), "open" in cluster.metadata().topics) == ({}, False)
 
 
