@@ -77,6 +77,11 @@ steps:
       a.principal == 'User:' + user && a.permission == 'deny' && a.operation == 'all' && a.resource_type == kind))
     deadline: 30s
     otherwise: the password is back or a deny ACL is gone; look for unknown users with `logctl user list`
+  - name: say if clients need no login
+    when: access.super_users != null && 'User:ANONYMOUS' in access.super_users
+    tell: >-
+      User:ANONYMOUS is in super.users, so whoever reaches a listener that needs no login still has all access, also the
+      holder of the leaked credential. After secure-running-cluster, `logctl node secure require` ends that access
   - name: list the tokens that remain
     when: access.has_tokens
     tell: >-

@@ -28,12 +28,19 @@ steps:
     otherwise: some partitions are not being copied; `logctl mirror status ${mirror}` shows the cause and the remedy
   - name: show what the mirror copies
     tell: ${mirrors.filter(m, m.name == mirror)[0].account}
-  - name: nothing is left behind without a decision
+  - name: no records or offsets are left behind without a decision
     check: mirrors.all(m, m.name != mirror || m.undecided.all(n, n in leave)) || leave.exists(n, n.contains('*'))
     otherwise: >-
       selected records or offsets are not copied; `logctl mirror account ${mirror}` shows how to copy them;
       to leave them behind, name each of
       ${mirrors.filter(m, m.name == mirror)[0].undecided} in -p leave=A,B
+  - name: confirm the access that is left behind
+    when: >-
+      mirrors.exists(m, m.name == mirror && m.state != 'failed-over' && m.access_left_behind != null
+      && m.access_left_behind > 0)
+    approve: >-
+      The mirror leaves ${mirrors.filter(m, m.name == mirror)[0].access_left_behind} of the source's ACLs, users and
+      quotas behind; `logctl mirror account ${mirror}` lists them. Can the applications work here without them?
   - name: the mirror is at most ${max_lag} offsets behind
     until: mirrors.exists(m, m.name == mirror && (m.state == 'failed-over' || (m.lag != null && m.lag <= max_lag)))
     deadline: 24h

@@ -7,12 +7,16 @@ description: |
   while its offsets change.
 
   Offsets that the group already has in the new topic stay, so a repeated run never rewinds the group.
+
+  No ACL is changed. Before any change, the run refuses if a user may read the group and the old topic but not the new
+  topic, and prints the commands that grant the right. The rights of producers are not checked.
 parameters:
   group: {type: group, description: The consumer group.}
   old: {type: topic, description: The topic that the group reads now.}
   new: {type: topic, description: The topic that the group will read.}
   skip_unread: {type: boolean, description: Leave the unread records of the old topic behind., default: false}
   patience: {type: duration, description: How long to wait for the group to read the old topic., default: 30m}
+  skip_acls: {type: boolean, description: Do not check who may read the new topic., default: false}
 steps:
   - name: the topics differ
     check: old != new
@@ -34,6 +38,41 @@ steps:
         otherwise: >-
           group ${group} has no members, and has not read all of ${old}; check the group's name, let its consumers read
           the rest, or add `-p skip_unread=true`
+      - name: say that the rights are not checked
+        when: "!skip_acls && acl_listing.is_denied"
+        tell: you may not list ACLs, so make sure yourself that the consumers of ${group} may read ${new}
+      - name: check the rights of the consumers
+        when: "!skip_acls && acl_listing.is_possible"
+        for_each: [acls]
+        steps:
+          # The item has the ACLs that apply to the old topic, to the group and to the new topic.
+          - name: find the ACLs of the topics and the group
+            for_each: >-
+              ${[{'name': group, 'acls': [['topic', old], ['group', group], ['topic', new]].map(r, acls.filter(a,
+              a.resource_type == r[0]
+              && (a.pattern_type == 'prefixed' ? r[1].startsWith(a.resource_name) : a.resource_name in [r[1], '*'])))}]}
+            as: found
+            steps:
+              - name: find the users that would lose their access
+                for_each: >-
+                  ${[{'name': new, 'users': (found.acls[0] + found.acls[1]).map(a, a.principal).distinct().filter(p,
+                  found.acls.map(rules, size(rules) == 0 && access.allow_everyone == true
+                    || rules.exists(a, a.principal in [p, 'User:*'] && a.operation in ['read', 'all']
+                      && a.permission == 'allow')
+                    && !rules.exists(a, a.principal in [p, 'User:*'] && a.operation in ['read', 'all']
+                      && a.permission == 'deny' && a.host == '*')) == [true, true, false])}]}
+                as: refused
+                steps:
+                  - name: the consumers of ${group} may read ${new}
+                    check: size(refused.users) == 0
+                    otherwise: >-
+                      ${refused.users.join(', ')} may read ${old} in group ${group}, but not ${new}. Run
+                      ${refused.users.map(p, (size(found.acls[0]) == 0 ? ['*'] : found.acls[0].filter(a,
+                      a.principal in [p, 'User:*'] && a.operation in ['read', 'all'] && a.permission == 'allow')
+                      .map(a, a.host).distinct()).map(host, "`logctl acl grant --principal '" + p + "' --host '" + host
+                      + "' --operation read --topic " + new + '`').join(', ')).join(', ')}${found.acls[2].exists(a,
+                      a.permission == 'deny') ? ', and revoke the deny ACLs that stop them' : ''}.
+                      If no consumer of ${group} logs in as such a user, add `-p skip_acls=true`
       - name: create ${new} like ${old}
         change: topic clone
         with: {source: "${old}", target: "${new}", if_not_exists: true}

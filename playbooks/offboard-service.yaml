@@ -8,6 +8,9 @@ description: |
   The run refuses while the user has a connection, or a group that only its ACLs name has members. Only logctl nodes
   report connections, so you also confirm that the service is stopped. The user must first expire its tokens of which
   you are no renewer. For a leak, use lock-out-credential.
+
+  With allow.everyone.if.no.acl.found, a resource without ACLs is open to everyone, so the run refuses to remove the last
+  ACL of a resource. Apache Kafka hides that setting, so there you confirm that it is false.
 parameters:
   user: {type: text, description: The user name of the service., check: "value != '*' && !value.startsWith('User:')"}
 steps:
@@ -39,6 +42,30 @@ steps:
     otherwise: >-
       you are no renewer of one of the tokens. Log in as ${user} and run `logctl token expire` for each
       token in `logctl token list --owner User:${user}`, or use the playbook lock-out-credential
+  # The loop runs once. Its item has the allow ACLs of the user whose resources no remaining ACL covers.
+  - name: the removal of the ACLs opens nothing
+    when: access.has_acls && access.allow_everyone != false
+    for_each: >-
+      ${[{'name': user, 'acls': acls.filter(a, a.principal == 'User:' + user && a.permission == 'allow'
+        && !acls.exists(b, (b.principal != a.principal || b.permission == 'deny') && b.resource_type == a.resource_type
+          && (b.pattern_type == 'prefixed' ? a.resource_name.startsWith(b.resource_name)
+            : b.resource_name == '*' || a.pattern_type == 'literal' && a.resource_name == b.resource_name)))}]}
+    as: last
+    steps:
+      - name: no resource loses its last ACL
+        check: access.allow_everyone != true || size(last.acls) == 0
+        otherwise: >-
+          with allow.everyone.if.no.acl.found, a resource that loses its last ACL is open to everyone. To keep the
+          resources of ${user} closed, first run
+          ${last.acls.map(a, "`logctl acl grant --deny-principal 'User:" + user + "' --operation all --"
+          + (a.resource_type == 'user' ? 'user-principal' : a.resource_type)
+          + (a.resource_type == 'cluster' ? '' : " '" + a.resource_name + "' --pattern " + a.pattern_type) + '`')
+          .distinct().join(', ')}
+      - name: confirm the setting that the brokers hide
+        when: access.allow_everyone == null && size(last.acls) > 0
+        approve: >-
+          Is allow.everyone.if.no.acl.found false? If not, everyone gets access to
+          ${last.acls.map(a, a.resource_type + ' ' + a.resource_name).distinct().join(', ')}.
   - name: confirm that the service is stopped
     approve: Is every client of ${user} stopped for good, batch jobs included?
   - name: ${user} has not connected meanwhile

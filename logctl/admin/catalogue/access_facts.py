@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.read_registry import SessionFact
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -54,3 +54,22 @@ def _is_enabled(request: Callable[[], object], *disabled: str) -> bool:
 
 
 ACCESS_FACT = SessionFact("access", AccessFacts, _access_facts)
+
+
+class AclListingFacts(TypedDict):
+    is_possible: Annotated[bool, "whether the brokers have an authorizer, and the operator may list the ACLs"]
+    is_denied: Annotated[bool, "whether the operator lacks the right to list ACLs, so that `access` and `acls` fail"]
+
+
+def _acl_listing_facts(session: Session) -> AclListingFacts:
+    from logctl.admin.acls.acls import list_rules
+    from logctl.admin.acls.rules import Filter
+
+    try:
+        has_acls = _is_enabled(lambda: list_rules(session.cluster, Filter(), session.deadline), "SECURITY_DISABLED")
+    except AccessDenied:
+        return {"is_possible": False, "is_denied": True}
+    return {"is_possible": has_acls, "is_denied": False}
+
+
+ACL_LISTING_FACT = SessionFact("acl_listing", AclListingFacts, _acl_listing_facts)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 from logctl.admin.acls.listing import EXPLAINED, LISTED, ListedAcl, acl_item, explained_item
-from logctl.admin.catalogue.access_facts import ACCESS_FACT
+from logctl.admin.catalogue.access_facts import ACCESS_FACT, ACL_LISTING_FACT
 from logctl.admin.catalogue.read_registry import RowsFact, arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -62,7 +62,7 @@ _RESOURCES: Final = ("topic", "group", "cluster", "transactional_id", "delegatio
     LISTED,
     example="--topic orders --pattern match",
     shares=arguments_of("acl", "revoke", *_ACCESS, *_RESOURCES),
-    fact=[RowsFact("acls", ListedAcl), ACCESS_FACT],
+    fact=[RowsFact("acls", ListedAcl), ACCESS_FACT, ACL_LISTING_FACT],
 )
 def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", **wanted: Any) -> View:
     """List the ACLs that match every option given.

@@ -43,6 +43,10 @@ class ListedMirror(TypedDict):
         "account; null if the mirror has stored no account, or runs an earlier release",
     ]
     undecided: Annotated[list[str], "the values of --leave that `mirror failover` needs, by the stored account"]
+    access_left_behind: Annotated[
+        int | None,
+        "number of ACLs, users and quotas that the stored account names as left behind; null as `left_behind`",
+    ]
     account: Annotated[str | None, "the stored account of the source cluster, as the text of `mirror status`"]
 
 

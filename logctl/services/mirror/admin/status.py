@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
 from typing import Final, cast
@@ -43,7 +44,7 @@ from logctl.services.mirror.admin.partition_progress import (
 )
 from logctl.services.mirror.admin.setting_reports import copy_settings, own_setting_lines, waiting_lines
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
-from logctl.services.mirror.model.account import AccountKind, AccountReason, SourceAccount
+from logctl.services.mirror.model.account import AccountClass, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.copy_settings import CopySettings
@@ -286,6 +287,15 @@ def _listed_without_state(name: str, error: LogctlError) -> ListedMirror:
     return cast(ListedMirror, dict.fromkeys(ListedMirror.__annotations__) | known)
 
 
+def _access_left_behind(account: SourceAccount) -> int:
+    """Return the number of ACLs, users and quotas that stay on the source, also after a failover."""
+    harmless = [item for item in account.items if item.reason in (AccountReason.AT_FAILOVER, AccountReason.INTERNAL)]
+    counts = account.counts() - Counter((item.kind, item.account_class) for item in harmless)
+    return sum(
+        counts[kind, AccountClass.LEFT_BEHIND] for kind in (AccountKind.ACL, AccountKind.USER, AccountKind.QUOTA)
+    )
+
+
 def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
     (name, definition, control), rows, running = figures.mirror, figures.rows(), figures.running
     current = _with_source(rows) if figures.state == "running" else []
@@ -309,6 +319,7 @@ def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
         "reverses": definition.reverses,
         "problems": [*mirror_problems(control), *waiting_lines(control)],
         "left_behind": len(account.undecided()) + account.omitted_missing if is_known else None,
+        "access_left_behind": _access_left_behind(account) if is_known else None,
         "undecided": [item.label for item in account.to_leave()],
         "account": "\n".join([*account.pattern_warnings, *account_lines(account, f"`logctl mirror account {name}`")]),
     }

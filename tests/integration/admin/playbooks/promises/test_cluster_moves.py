@@ -54,10 +54,13 @@ def assert_repetition_is_harmless(cluster, playbook, mirror):
 @pytest.mark.judges("migrate-cluster", "fail-back")
 def test_a_migration_and_the_way_back_lose_and_repeat_nothing(new_untidy):
     old, new = new_untidy(), new_untidy("standby", nodes=1, filled=False)
+    old.add_acls("auditor", "describe broker kafka-cluster")  # a mirror copies no ACL of the cluster
     with mirroring(old, new, "out"):
         with old.live_clients(group="live"):
             assert new.play("migrate-cluster", "--approve", mirror="out", code=None).code in (1, 5)
         old.stop_lagging_member()
+        asked = new.play("migrate-cluster", mirror="out", code=5)
+        assert "ACLs, users and quotas behind" in " ".join(asked.err.split())
         new.play("migrate-cluster", "--approve", mirror="out")
     assert contents(new, *TOPICS) == contents(old, *TOPICS)
     assert all(unread(new, group) == unread(old, group) for group in ("stopped", "lagging"))

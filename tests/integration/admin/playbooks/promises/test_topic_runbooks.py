@@ -63,6 +63,10 @@ def test_a_group_moves_once_it_has_read_everything_and_is_never_rewound(untidy, 
     with closing(Consumer(untidy.client_settings(APPLICATION) | own)) as consumer:
         consumer.subscribe([name])
         wait_until(lambda: consumer.poll(0.05), "the unread record")
+        assert f"User:{APPLICATION} may read" in move(untidy, name, code=1).err
+        assert new not in untidy.metadata().topics
+        untidy.add_acls(APPLICATION, f"read topic {new}")
+        untidy.settle()
         move(untidy, name, patience="1s", code=1)
         untidy.settle()
         untidy.write(new, [(0, "key", "value")] * 3)
@@ -100,6 +104,23 @@ def unused(untidy, name):
     untidy.create_topic(name, REPLICAS[:1], {"retention.ms": -1})
     untidy.write(name, [(0, "key", "value")], 8 * DAY_MS)
     return name
+
+
+@pytest.mark.parametrize("doubt", ["all records were deleted", "older than the retention allows", "never written"])
+def test_a_doubt_stops_the_retirement_until_the_operator_decides(untidy, name, doubt):
+    untidy.create_topic(name, REPLICAS[:1], {"retention.ms": 7 * DAY_MS})
+    if doubt != "never written":
+        untidy.write(name, [(0, "key", "value")], 30 * DAY_MS)
+    if doubt == "all records were deleted":
+        untidy.run("topic", "trim", name, "--before", "1ms", "-y")
+    acls = acls_of(untidy)
+    refusal = " ".join(retire(untidy, name, code=1).err.split())
+    assert "-p accept_doubt=true" in refusal
+    assert doubt in refusal or "all records were deleted" in refusal  # retention may have run meanwhile
+    assert (acls_of(untidy), name in untidy.metadata().topics) == (acls, True)
+    retire(untidy, name, accept_doubt="true")
+    untidy.settle()
+    assert name not in untidy.metadata().topics
 
 
 def test_a_topic_in_use_is_not_blocked(untidy, unused):
