@@ -40,7 +40,7 @@ def digest_of(pid: str, unit: str, *stores: str) -> "str | None":
     process = "/proc/" + pid
     try:
         parts = [read(os.path.join(process, "cwd", store)) for store in stores] or program_parts(process)
-        parts.append(subprocess.check_output(["systemctl", "cat", unit]))
+        parts.append(subprocess.check_output(["systemctl", "cat", unit], timeout=10))
     except (OSError, ValueError, subprocess.SubprocessError):
         return None
     return hashlib.sha256(b"\0".join(parts)).hexdigest()

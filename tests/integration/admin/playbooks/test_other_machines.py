@@ -394,7 +394,7 @@ def test_a_node_shows_its_new_certificate_after_the_rotation(
     pid = tmp_path / "pid"
     pid.write_text("MainPID=1")
     restarting = f"touch {asked}; while [ -e {asked} ]; do sleep 0.02; done; echo MainPID=2 >{pid}"
-    server.program("systemctl", f'if [ "$1" = show ]; then cat {pid}; else {restarting}; fi')
+    server.program("systemctl", f"case $1 in show) cat {pid} ;; restart) {restarting} ;; esac")
 
     def restart() -> None:
         wait_until(asked.exists, "the restart")
