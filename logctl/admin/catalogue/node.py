@@ -497,7 +497,8 @@ def install(
 
     Details:
     An installed node gets the rack, roles, listeners and settings of that list, keeps its other settings and its
-    engine, and is restarted only if --executable upgrades it.
+    engine, and is restarted only if --executable upgrades it. A new node inherits the settings that the other brokers
+    share, such as the retention, unless the list states them.
     """
     from logctl.admin.remote.install_request import InstallRequest
 
@@ -522,7 +523,7 @@ def diff(
         bool,
         Argument(
             "Exit with code 3 if a machine's settings or systemd unit differ from what the `nodes` list of the context "
-            "specifies, if the machines have different builds, or if a node does not run its installed build."
+            "specifies, if the machines have different builds, if a restart is pending, or if a setting is overridden."
         ),
     ] = False,
 ) -> View:
@@ -533,7 +534,8 @@ def diff(
     Details:
     The column INSTALL says whether `logctl node install` writes the value of the context, or keeps the machine's. The
     running and the installed build of each machine follow; the digest of the executable in brackets distinguishes
-    builds of one version.
+    builds of one version. The running brokers are compared too: FILE is `running` for a value that a broker keeps
+    until its restart, and `override` for a value that wins over the context's, such as a cluster-wide value.
     """
     from logctl.admin.remote.drift import drift_view
 

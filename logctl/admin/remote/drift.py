@@ -59,7 +59,9 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     items += _build_differences(hosts, builds)
     of_brokers, remedies = _compared_with_brokers(session, hosts, found)
-    items += of_brokers
+    edited = {(item["node"], item["name"]) for item in items if item["file"] == "settings"}
+    # A file that differs from the inventory is corrected before a restart, so the file's row is enough.
+    items += (row for row in of_brokers if row["file"] != "running" or (row["node"], row["name"]) not in edited)
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
     empty = matching if checked else "nothing was compared: no machine in the inventory has a node_id and a node"

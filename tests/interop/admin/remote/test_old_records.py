@@ -39,8 +39,16 @@ def site(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.Mon
     made.defaults |= {"engine": request.param, "settings": dict(QUICK)}
     made.flags += flags
     yield made
+    stop_nodes(made)
     made.kill()
     server.stop()
+
+
+def stop_nodes(site: SshSite) -> None:
+    """Stop the services, because the JVM of Apache Kafka outlives a killed service."""
+    for name in reversed(site.nodes):
+        stop = "systemctl", "stop", f"{name}.service"
+        assert run_command("node", "exec", name, "-y", "--timeout", "120", "--", *stop).code == 0
 
 
 def logctl(*words: str) -> CommandResult:
@@ -150,7 +158,7 @@ def test_a_lower_retention_obeys_the_rules_also_while_the_cluster_is_down(site: 
     (rules := site.folder / "rules.yaml").write_text("protected: [{topics: [old], message: Ask first.}]")
     assert run_command("context", "set", "prod", "--rules", str(rules)).code == 0
     running = site.install("k1", "-y")
-    site.kill()
+    stop_nodes(site)
     stopped = site.install("k1", "-y")
     for refused in (running, stopped):
         assert (refused.code, "Ask first." in refused.err) == (5, True), refused.err
