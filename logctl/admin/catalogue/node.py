@@ -38,7 +38,7 @@ NodeTimeout = Annotated[
     str | None,
     Argument(
         "Longest wait for a node to restart, and longest time without progress while its replicas catch up. "
-        "Default: 10m; for `logctl node restart`, the value of --timeout if that is given.",
+        "Default: 10m; for `logctl node restart` of local nodes, a given --timeout.",
         "DURATION",
     ),
 ]

@@ -70,7 +70,7 @@ class RollingRestart(NamedTuple):
         from logctl.admin.remote.expected_change import expected_changes
         from logctl.admin.remote.services import services_restart
 
-        nodes = self.target.remote(session)._replace(options=self.target.options)  # the steps choose the default wait
+        nodes = self.target.remote(session)
         expected = expected_changes(session, nodes.hosts, self.expect_new) if self.expect_new else None
         return services_restart(nodes, self.command, expected)
 

@@ -16,7 +16,7 @@ from logctl.admin.changes.operation import Operation, Risk, SimpleOperation, Ste
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.restart import restart_plan, restart_timeout_s, rolled
+from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.events import last_event, refuse_failure
 from logctl.admin.remote.expected_change import ExpectedChange, is_repetition, remember_change, verify_change
@@ -253,7 +253,6 @@ def restart_service(session: Session, arguments: RestartServiceArguments, dry: b
 def _restarting(session: Session, arguments: RestartServiceArguments) -> RunningAction:
     name, since = arguments["node"], arguments["since"]
     resource, expected = _resource(name, since), arguments.get("expected")
-    arguments = {**arguments, "timeout_s": restart_timeout_s(session, arguments)}
     with machines_of(session) as nodes:
         if not expected:
             plain = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
