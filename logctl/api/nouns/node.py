@@ -189,7 +189,7 @@ class NodeCommands(Commands):
                 machines in the `nodes` list of the context in use; without such a list, the connected cluster's nodes
                 on this machine.
             node_timeout: Longest wait for a node to restart, and longest time without progress while its replicas catch
-                up. Default: 10m; for `logctl node restart` of local nodes, the value of --timeout.
+                up. Default: 10m; for `logctl node restart` of local nodes, a given --timeout.
             ssh: Restart nodes only over SSH: fail if the context lists no machines.
             before: Run this command over SSH on each machine before its node restarts. Give the option once for each
                 word of the command.
@@ -221,7 +221,7 @@ class NodeCommands(Commands):
                 machines in the `nodes` list of the context in use; without such a list, the connected cluster's nodes
                 on this machine.
             node_timeout: Longest wait for a node to restart, and longest time without progress while its replicas catch
-                up. Default: 10m; for `logctl node restart` of local nodes, the value of --timeout.
+                up. Default: 10m; for `logctl node restart` of local nodes, a given --timeout.
         """
         return self._change("node switch-engine", locals())
 
@@ -248,7 +248,7 @@ class NodeCommands(Commands):
             kafka_home: The folder on each remote machine in which Apache Kafka is unpacked.
             blocking: Restart a node even if that makes partitions unavailable for reads or writes.
             node_timeout: Longest wait for a node to restart, and longest time without progress while its replicas catch
-                up. Default: 10m; for `logctl node restart` of local nodes, the value of --timeout.
+                up. Default: 10m; for `logctl node restart` of local nodes, a given --timeout.
         """
         return self._change("node upgrade", locals())
 
@@ -317,7 +317,8 @@ class NodeCommands(Commands):
         Args:
             nodes: Names or node ids of machines in the `nodes` list of the context. Default: all nodes.
             exit_code: Exit with code 3 if a machine's settings or systemd unit differ from what the `nodes` list of the
-                context specifies, if the machines have different builds, or if a node does not run its installed build.
+                context specifies, if the machines have different builds, if a restart is pending, or if a setting is
+                overridden.
         """
         return self._read("node diff", locals())
 
@@ -342,6 +343,6 @@ class NodeCommands(Commands):
             no_restart: Do not restart Apache Kafka nodes; each uses its new certificate after its next restart.
             blocking: Restart a node even if that makes partitions unavailable for reads or writes.
             node_timeout: Longest wait for a node to restart, and longest time without progress while its replicas catch
-                up. Default: 10m; for `logctl node restart` of local nodes, the value of --timeout.
+                up. Default: 10m; for `logctl node restart` of local nodes, a given --timeout.
         """
         return self._change("node renew-certificates", locals())
