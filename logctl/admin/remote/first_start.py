@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.nodes.listening import has_listening_server
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.fatal_line import with_fatal_line
-from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
 from logctl.client.admin.quorum import describe_quorum

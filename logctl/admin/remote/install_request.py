@@ -15,6 +15,7 @@ from logctl.admin.contexts.contexts import Context, command_config_of, path
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.listening import has_listening_server
 from logctl.admin.nodes.shared_settings import SHARED_NAMES, inherited_settings
 from logctl.admin.nodes.voters import tolerance
 from logctl.admin.remote.executable import executable_at
@@ -22,7 +23,6 @@ from logctl.admin.remote.executable_choice import choose_executable
 from logctl.admin.remote.formatting import formatting_of, with_loss
 from logctl.admin.remote.install import InstallNodes, PlannedNode
 from logctl.admin.remote.inventory_lines import inventory_advice
-from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.membership import Membership, initial_voters, membership_for, running_membership, static_voters
 from logctl.admin.remote.node_checks import mistake_text, setting_mistakes

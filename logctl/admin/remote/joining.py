@@ -3,41 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor, as_completed
-from contextlib import suppress
 from typing import Any, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.nodes.join import wait_until_in
+from logctl.admin.nodes.listening import is_listening
 from logctl.admin.remote.events import RemoteDone
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.scripts import script_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed
-from logctl.security.route import Route
 
 _JOIN_TIMEOUT_S: Final = 300.0
 _ROUND_S: Final = 5.0
-_CONNECT_TIMEOUT_S: Final = 2.0
-
-
-def is_listening(route: Route, host: str, port: int) -> bool:
-    """Whether the address accepts connections from this machine, whatever its security protocol."""
-    with suppress(OSError, UnicodeError), route.connect(host, port, _CONNECT_TIMEOUT_S):
-        return True
-    return False
-
-
-def has_listening_server(cluster: Cluster) -> bool:
-    """Whether a bootstrap address accepts connections. All are tried at once: a lost machine does not refuse."""
-    cluster.client.add_fallback()
-    addresses = cluster.client.bootstrap
-    pool = ThreadPoolExecutor(len(addresses) or 1)
-    attempts = [pool.submit(is_listening, cluster.client.route, *address) for address in addresses]
-    pool.shutdown(wait=False)
-    return any(attempt.result() for attempt in as_completed(attempts))
 
 
 def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str, Any]) -> bool:

@@ -21,8 +21,8 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.features import list_features
+from logctl.admin.nodes.listening import has_listening_server
 from logctl.admin.nodes.voters import ALIVE_MS
-from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, STATIC_VOTERS, Settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
 from logctl.client.admin.quorum import Quorum, describe_quorum

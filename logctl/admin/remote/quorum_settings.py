@@ -18,9 +18,9 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, node_hosts
 from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.listening import has_listening_server
 from logctl.admin.remote.events import last_event
 from logctl.admin.remote.file_edits import Edits, edit_settings
-from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.machines import machines_of, observe_each
 from logctl.admin.remote.node_files import file_bytes, places_of
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, Settings

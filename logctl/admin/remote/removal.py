@@ -13,8 +13,8 @@ from logctl.admin.changes.snapshot import Snapshot, observe_topics
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.drain import ALL_REPLICAS, replicas_on
+from logctl.admin.nodes.listening import has_listening_server
 from logctl.admin.nodes.voters import ALIVE_MS
-from logctl.admin.remote.joining import has_listening_server
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

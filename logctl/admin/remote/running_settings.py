@@ -8,8 +8,8 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.config_values import as_integer, same_value
 from logctl.admin.configs.file_defaults import spellings
 from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.listening import has_listening_server
 from logctl.admin.nodes.shared_settings import SHARED_NAMES, BrokerSettings, file_value
-from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, Settings
 from logctl.admin.remote.units import uncounted
 from logctl.client.admin.configs import Config, broker_settings
