@@ -53,8 +53,14 @@ def _with_usual_escapes(text: str) -> str:
 
 def stored_texts(data: bytes) -> tuple[str, ...]:
     """Return the data as it is stored and, if it has escapes that JSON does not require, also without these."""
-    stored = data.decode("utf-8", "surrogateescape")
-    return (stored, _with_usual_escapes(stored)) if "\\u" in stored or "\\/" in stored else (stored,)
+    return spellings_of(data.decode("utf-8", "surrogateescape"))
+
+
+def spellings_of(text: str) -> tuple[str, ...]:
+    """Return the text, and its forms without the escapes that JSON does not require, also in JSON inside JSON."""
+    if "\\\\u" in text:
+        return text, _with_usual_escapes(text), _with_usual_escapes(_unescaped(text))
+    return (text, _with_usual_escapes(text)) if "\\u" in text or "\\/" in text else (text,)
 
 
 def printed_texts(data: bytes, decoder: PayloadDecoder) -> Iterator[str]:
@@ -81,7 +87,10 @@ def decoded_texts(data: bytes, decoder: PayloadDecoder) -> Iterator[str]:
 
 def _other_texts(data: bytes, stored: str, decoder: PayloadDecoder, has_escapes: bool) -> Iterator[str]:
     """Yield the data as views show it. `has_escapes`: the searched text has a backslash."""
-    yield from decoded_texts(data, decoder)
+    for decoded in decoded_texts(data, decoder):
+        yield from spellings_of(decoded)
+    if "\\\\u" in stored:
+        yield _unescaped(_unescaped(stored))
     if "\\" in stored:
         yield _unescaped(stored)
         yield _with_usual_escapes(stored)

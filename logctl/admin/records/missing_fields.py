@@ -1,6 +1,7 @@
 """Tells a mistyped field or header from a search without a match, by a sample of the searched records.
 
 The sample is spread evenly over the search: when it is full, every second record is dropped and the interval doubles.
+It also has the first record after each jump of the offsets, so that a small topic beside a large topic is represented.
 Its records are parsed only after an empty result, or for a negated field.
 """
 
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 
 _RECORDS_MAX: Final = 128
 _RECORD_BYTES_MAX: Final = 64 << 10
+_STARTS_MAX: Final = 512
+_GAP_OFFSETS: Final = 100
 _NAMES_MAX: Final = 200
 """So many paths of each document are candidates for a suggestion."""
 
@@ -38,11 +41,14 @@ class FieldSample:
         self._negated = [term for term in _negated_terms(tree) if term in self.terms]
         self._decoder = decoder
         self._records: list[Record] = []
+        self._starts: list[Record] = []
+        self._last_offset: int | None = None
         self._interval = 1
         self._to_skip = 0
         self._advice: str | None = None
 
     def offer(self, record: Record) -> None:
+        self._note_start(record)
         if self._to_skip > 0:
             self._to_skip -= 1
         else:
@@ -50,6 +56,10 @@ class FieldSample:
 
     def offer_rows(self, rows: RecordRows, indexes: Any) -> None:
         """Offer the rows at an array of indexes. Only the sampled rows become records."""
+        for record in rows.records(indexes[:1]):
+            self._note_start(record)
+        for record in rows.records(indexes[-1:]):
+            self._last_offset = record.offset
         position = self._to_skip
         while position < len(indexes):
             for record in rows.records(indexes[position : position + 1]):
@@ -57,8 +67,15 @@ class FieldSample:
             position += self._interval
         self._to_skip = position - len(indexes)
 
+    def _note_start(self, record: Record) -> None:
+        last, self._last_offset = self._last_offset, record.offset
+        has_jumped = last is not None and not last < record.offset <= last + _GAP_OFFSETS
+        if has_jumped and _is_small(record):
+            self._starts = [*(self._starts[::2] if len(self._starts) >= _STARTS_MAX else self._starts), record]
+            self._advice = None
+
     def _take(self, record: Record) -> None:
-        if len(record.key or b"") + len(record.value or b"") <= _RECORD_BYTES_MAX:
+        if _is_small(record):
             self._records.append(record)
             self._advice = None
         if len(self._records) >= _RECORDS_MAX:
@@ -79,7 +96,7 @@ class FieldSample:
         return neutral("; ".join(dict.fromkeys(filter(None, map(self._sentence, terms)))))
 
     def _sentence(self, term: FieldTerm) -> str:
-        field, records = term.field, list(self._records)
+        field, records = term.field, [*self._records, *(start for start in self._starts if start not in self._records)]
         if field.path is None:
             names = {name for record in records for name, _ in record.headers}
             return "" if field.header in names else _missing(len(records), "header", field.header, names)
@@ -92,6 +109,10 @@ class FieldSample:
         root = "key:$" if field.part == KEY else "$"
         names = {path for document in documents for path in islice(_paths(document, root), _NAMES_MAX)}
         return _missing(len(documents), "field", term.name.removeprefix("value:"), names)
+
+
+def _is_small(record: Record) -> bool:
+    return len(record.key or b"") + len(record.value or b"") <= _RECORD_BYTES_MAX
 
 
 def _negated_terms(term: Term | None) -> Iterator[FieldTerm]:

@@ -154,7 +154,9 @@ def returned_keys_doubt(topic: str, returned: KeySample, target: KeyLayout, pref
     `returned`: the keys with the partitions that their headers name. `preferred`: the most likely partitioner."""
     count = target.count or 1
     letters, both = KeyLayout(returned, count), KeyLayout({*returned, *target.sample}, count)
-    names = target.evident or sorted(KEY_HASHES, key=lambda name: name != preferred)
+    may_fit_by_chance = 2 ** len(both.sample) < _CHANCE_ODDS
+    guesses = [preferred] if may_fit_by_chance else sorted(KEY_HASHES, key=lambda name: name != preferred)
+    names = target.evident or guesses
     if both.fits_count(count):
         return ""
     grown = [name for name in names if both.fits_growth(name, count)]

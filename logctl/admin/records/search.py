@@ -46,7 +46,14 @@ from logctl.admin.records.filters import (
     regex_test,
     string_of,
 )
-from logctl.admin.records.literal_text import containing, decoded_texts, literal_pattern, printed_texts, stored_texts
+from logctl.admin.records.literal_text import (
+    containing,
+    decoded_texts,
+    literal_pattern,
+    printed_texts,
+    spellings_of,
+    stored_texts,
+)
 from logctl.admin.records.number_headers import readable_header, readable_headers
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.schemas import SchemaUnavailable
@@ -309,12 +316,12 @@ def value_test(term: FieldTerm) -> Callable[[Any], bool]:
     sign, operand = term.sign, term.operand
     if sign == "~":
         search = re.compile(operand, re.DOTALL).search
-        return lambda value: value is not None and search(_written(value)) is not None
+        return lambda value: value is not None and any(map(search, spellings_of(_written(value))))
     if sign == "==":
         is_json = term.field.path is not None or operand.startswith('"')
         return _identical(operand if is_json else json.dumps(operand))  # a whole key, value or header is text
     if sign in ("=", "!="):
-        equal = _equal(operand)
+        equal = _equal(operand) if term.field.path is None else _field_equal(term)
         return equal if sign == "=" else lambda value: not equal(value)
     if term.time_ms is not None:
         compare, limit_ms = COMPARISONS[sign], term.time_ms
@@ -359,6 +366,21 @@ def _equal(operand: str) -> Callable[[Any], bool]:
         if isinstance(value, int | float) and not isinstance(value, bool) and number is not None:
             return value == number
         return matches("null" if value is None else _written(value)) is not None
+
+    return equal
+
+
+def _field_equal(term: FieldTerm) -> Callable[[Any], bool]:
+    """Return the test of a JSON field, which may hold escaped JSON, or a time in another spelling."""
+    has_text, span_ms = _equal(term.operand), term.span_ms
+
+    def equal(value: Any) -> bool:
+        if has_text(value) or (isinstance(value, str) and any(map(has_text, spellings_of(value)[1:]))):
+            return True
+        try:
+            return span_ms is not None and span_ms[0] <= _time_ms(value, term.name) < span_ms[1]
+        except Unexamined:
+            return False
 
     return equal
 

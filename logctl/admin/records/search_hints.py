@@ -23,7 +23,9 @@ def hint_for(term: Term) -> str:
         return next(filter(None, map(hint_for, term.terms)), "")
     if isinstance(term, TextTerm):
         return _object_hint(term.text) or _text_hint(term.text)
-    if isinstance(term, FieldTerm) and term.sign == "=" and re.fullmatch(r"\d{4}-\d\d-\d\d", term.operand):
+    if not isinstance(term, FieldTerm) or term.span_ms is not None:
+        return ""
+    if term.sign == "=" and re.fullmatch(r"\d{4}-\d\d-\d\d", term.operand):
         return f"for any time of that day, search for {term.name}={term.operand}*"
     return ""
 

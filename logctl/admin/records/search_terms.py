@@ -35,6 +35,8 @@ class FieldTerm(NamedTuple):
     sign: str = ""
     operand: str = ""
     time_ms: int | None = None
+    span_ms: tuple[int, int] | None = None
+    """The start and the end of the day or the millisecond that the operand of = or != names."""
 
 
 class TimestampTerm(NamedTuple):

@@ -173,6 +173,8 @@ def _compared(search: SearchText, start: int, name: str, found: re.Match[str], d
     if sign in ORDERS and operand and number_of(operand) is None:
         sign, time_ms = _bound(search, begin, sign, operand, takes_numbers=False)
         term = term._replace(sign=sign, time_ms=time_ms)
+    elif sign in ("=", "!=") and term.field.path is not None:
+        term = term._replace(span_ms=_span_of(operand, search.now_ms))
     is_text = not is_quoted and sign not in ORDERS and number_of(operand) is None
     return SearchToken("term", start, end, term, is_spaced=is_text and begin > found.end("sign"))
 
@@ -231,6 +233,19 @@ def _bound(search: SearchText, position: int, sign: str, operand: str, *, takes_
     if _DATE.fullmatch(operand) and sign in ("<=", ">"):
         return "<" if sign == "<=" else ">=", time_ms + _DAY_MS
     return sign, time_ms
+
+
+def _span_of(operand: str, now_ms: int) -> tuple[int, int] | None:
+    """Return the start and the end of a day, or of the millisecond of a full time; None for another operand."""
+    operand = with_date(operand, now_ms)
+    is_day = _DATE.fullmatch(operand) is not None
+    if not (is_day or re.match(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d", operand)):
+        return None
+    try:
+        first_ms = parse_time_ms(re.sub(r"(\.\d{3})\d+", r"\1", operand), present_ms=now_ms)
+    except UsageError:
+        return None
+    return first_ms, first_ms + (_DAY_MS if is_day else 1)
 
 
 def number_of(text: str) -> float | None:

@@ -351,9 +351,9 @@ def _with_id_check(session: Session, topic: str, source: Source, encoding: _Enco
 
 
 def _merged_topics_warning(target: str, first: str, second: str) -> str:
-    import shlex
+    from logctl.common.system import shell_words
 
-    pattern = shlex.quote('^[{]"topic": ?"' + first.replace(".", "[.]") + '"')
+    pattern = shell_words.quote('^[{]"topic": ?"' + first.replace(".", "[.]") + '"')
     return (
         f"the input has records of several topics, such as {first} and {second}, and all go to topic {target}; to keep "
         f"the topics apart, export each by itself, or select a topic's JSON lines with `grep -E {pattern} FILE`"

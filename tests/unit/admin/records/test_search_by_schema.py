@@ -111,7 +111,7 @@ def test_regular_expressions_see_the_json_that_decoding_prints(tmp_path, masks):
 @pytest.mark.parametrize("search", ["re:müller/", "value~Müller/"])
 def test_regular_expressions_see_through_escapes(search):
     values = [rb'"M\u00fcller/"', '"Müller\\/"'.encode(), rb'"M\\u00fcller/"']
-    assert found(reading_of(), values, search) == [0, 1]
+    assert found(reading_of(), values, search) == [0, 1, 2]  # the last is JSON inside JSON
     assert found(reading_of(), values, "value~u00fc") == [0, 2]
 
 

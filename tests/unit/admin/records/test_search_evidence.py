@@ -1,5 +1,7 @@
 """Decoded strings match by their text, named days are dates, and an empty result names the fields that it missed."""
 
+import json
+
 import pytest
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
@@ -63,4 +65,32 @@ def test_the_sample_reaches_the_end_of_a_long_search():
     selection = selection_of("$.late = 2")
     for offset in range(5000):
         selection.selected("t", Record(offset, 0, None, b'{"late":1}' if offset > 4500 else b"{}", ()))
+    assert selection.no_match_advice() == ""
+
+
+def matches(search, document):
+    selection = RecordSelection(selection_of("x").reading, search=search, now_ms=NOON_MS)
+    return selection.selected("t", Record(0, 0, None, json.dumps(document).encode(), ())) is not None
+
+
+@pytest.mark.parametrize("search", ["Müller", "re:Müller", "$.payload ~ Müller", "value~Müller", "$.payload=*Müller*"])
+def test_a_text_is_found_in_escaped_json_inside_json(search):
+    assert matches(search, {"payload": json.dumps({"name": "Zoë Müller"})})
+    assert not matches(search, {"payload": json.dumps({"name": "Zoë Möller"})})
+
+
+@pytest.mark.parametrize("stored", ["2026-03-01T12:00:00.123456+00:00", "2026-03-01T13:00:00.123+01:00", NOON_MS + 123])
+def test_a_field_equals_a_time_in_any_spelling_and_lies_in_its_day(stored):
+    same, other = ("2026-03-01T12:00:00.123456Z", "2026-03-01", "today"), ("2026-03-01T12:00:00.5Z", "yesterday")
+    for sign, expected in (("=", same), ("!=", other)):
+        assert tuple(time for time in (*same, *other) if matches(f"$.at {sign} {time}", {"at": stored})) == expected
+    assert matches("$.at = today", {"at": "today"})
+    assert not matches("$.at = today", {"at": "open"})
+
+
+def test_a_field_of_a_small_topic_behind_a_large_topic_is_not_called_missing():
+    selection = selection_of("$.payer = nobody")
+    for topic, count, value in (("orders", 1000, b'{"customer": 1}'), ("payments", 2, b'{"payer": 1}')):
+        for offset in range(count):
+            selection.selected(topic, Record(offset, 0, None, value, ()))
     assert selection.no_match_advice() == ""

@@ -203,7 +203,7 @@ def test_a_registry_that_does_not_answer_is_an_error(text, monkeypatch):
         ("country = Spain", "$.country=Spain"),
         ('.name == "Bob Lee"', '$.name=="Bob Lee"'),
         ("refund or late", '"refund" or "late"'),
-        ("$.d=2026-01-31", "$.d=2026-01-31*"),
+        ("header:d=2026-01-31", "header:d=2026-01-31*"),
     ],
 )
 def test_a_hint_gives_the_search_that_was_probably_meant(text, meant):
