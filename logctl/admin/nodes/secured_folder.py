@@ -66,7 +66,7 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
 
     def saved(contexts: Contexts) -> Contexts:
         context = contexts.contexts.get(name, Context(name, command_config=path))
-        if context.command_config != path:
+        if not context.command_config or Path(context.command_config).resolve() != Path(path).resolve():
             raise UsageError(f"a context named {name} already exists for another cluster")
         # The folder may have been made anew, with another cluster id and without the services' logins.
         kept = {key: value for key, value in context.properties.items() if not value.startswith(f"file:{folder}/")}

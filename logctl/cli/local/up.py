@@ -209,7 +209,7 @@ def up(
         heap=heap, detach=detach, timeout_s=parse_timeout_s(timeout),
     )  # fmt: skip
     _check_switches(engine, until_eof=until_eof, detach=detach, ephemeral=ephemeral, secure=secure)
-    folder = None if ephemeral else data or local_nodes.data_home()
+    folder = None if ephemeral else _normalised(data or local_nodes.data_home())
     if settings and not insecure:
         _confirm_open_listeners(folder, settings)
     flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)
@@ -226,6 +226,11 @@ def _check_switches(engine: str | None, *, until_eof: bool, detach: bool, epheme
         raise UsageError("--until-eof requires --ephemeral and cannot be combined with --detach")
     if secure and engine == "apache":
         raise UsageError("--secure works only with logctl's own broker, not with --engine apache")
+
+
+def _normalised(folder: Path) -> Path:
+    """Return the path without '..', so that a folder has one name from all working directories."""
+    return folder.resolve() if ".." in folder.parts else folder
 
 
 def _check_ephemeral(flags: StartFlags, data: Path | None, *, secure: bool, with_services: str | None) -> None:
@@ -282,6 +287,6 @@ def down(
       logctl down
     """
     wait_s = parse_timeout_s(timeout)
-    folder = (data or local_nodes.data_home()).absolute()
+    folder = _normalised(data or local_nodes.data_home()).absolute()
     stop_services_of(folder, wait_s)
     lifecycle.stop(folder, wait_s, TERMINAL)

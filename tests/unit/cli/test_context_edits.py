@@ -101,3 +101,9 @@ def test_a_missing_backup_folder_gets_a_warning(command, tmp_path):
     folder.mkdir()
     for store in (folder, "s3://bucket/prefix"):
         assert "warning" not in edit(f"set prod --backup-store '{store}'").err
+
+
+def test_a_data_folder_finds_its_context_by_a_path_with_parent_folders(tmp_path):
+    (tmp_path / "work").mkdir()
+    save_context(tmp_path / "prod", ["kafka:1"])
+    save_context(tmp_path / "work/../prod", ["kafka:1"])
