@@ -66,6 +66,11 @@ def closed_topic_cause(topic: ClosedTopic) -> Cause:
     )
 
 
+def reopening_remedies(topic: ClosedTopic) -> Iterator[Remedy]:
+    """Yield the commands that give up a topic's deletion."""
+    return _ways_to_give_up(topic, _known_restore(None, topic.name))
+
+
 def _restore_command(name: str) -> str:
     return f"logctl backup restore --topic {name}"
 

@@ -5,16 +5,18 @@ These are causes without a check, so that they never close a gate of the change 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.closed_topics import reopening_remedies
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, read_remedy
 from logctl.admin.journal.team_topics import STATE_TOPIC
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.deadline import Deadline
 
 if TYPE_CHECKING:
+    from logctl.admin.restoring.left_closed import ClosedTopic
     from logctl.admin.team.stopped_work import StoppedWork
 
 _ALL_TOPICS_EVERY_S: Final = 300.0
@@ -34,7 +36,7 @@ class UnfinishedWorkReader:
             from logctl.admin.team.stopped_work import abandoned_work
 
             abandoned = abandoned_work(session)
-        causes = list(map(abandoned_cause, abandoned))
+        causes = [abandoned_cause(work, view.closed_topics) for work in abandoned]
         if not session.cluster.offers("DescribeConfigs"):
             return causes
         if self._next_search.expired:
@@ -74,13 +76,22 @@ class UnfinishedWorkReader:
                 )
 
 
-def abandoned_cause(work: StoppedWork) -> Cause:
-    """Return the cause with the commands that end the work."""
+def _is_closed_by(topic: ClosedTopic, work: StoppedWork) -> bool:
+    steps = work.record.document["steps"] if work.record else ()
+    deleted = {step["arguments"].get("name") for step in steps if step["action"] == "topic.delete"}
+    return topic.purpose != "restore" and topic.name in deleted
+
+
+def abandoned_cause(work: StoppedWork, closed_topics: Sequence[ClosedTopic] = ()) -> Cause:
+    """Return the cause with the commands that end the work. An undo is refused while a topic is closed for the work's
+    deletion, so the command that reopens the topic takes its place."""
     noun, command, back = ("change", "audit", "undo") if work.record else ("playbook run", "playbook", "rollback")
     actions = {step["action"] for step in work.record.document["steps"]} if work.record else set()
     remedies = [] if work.needs_password else [read_remedy(f"finish the {noun}", [command, "resume", work.work_id])]
     if "compaction.hurry" in actions:
         remedies.insert(0, change_remedy("restore the settings", "compact restore"))
+    elif closed := [topic for topic in closed_topics if _is_closed_by(topic, work)]:
+        remedies += (remedy for topic in closed for remedy in reopening_remedies(topic))
     elif not work.record or any(step.get("undo") for step in work.record.document["steps"]):
         remedies.append(read_remedy(f"undo the {noun}", [command, back, work.work_id]))
     if "throttles.set" in actions and work.leftover and not work.is_incomplete:

@@ -1,15 +1,18 @@
 """Which of a team's work is closed, settled or abandoned."""
 
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.configs.closing_marker import marked, marker_of
 from logctl.admin.health.causes.unfinished import abandoned_cause
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import DONE, FAILED, INTERRUPTED, UNDONE, UNKNOWN
 from logctl.admin.journal.open_work import closed_by
+from logctl.admin.restoring.left_closed import ClosedTopic
 from logctl.admin.team import stopped_work
 from logctl.admin.topics.trim_policy import OpenTrim
 
@@ -94,3 +97,16 @@ def test_health_offers_no_resume_that_needs_a_password():
     cause = abandoned_cause(stopped_work.StoppedWork("p", "", "ann", "", INTERRUPTED, record=record))
     assert [remedy["command"] for remedy in cause["remedies"]] == ["logctl audit close p"]
     assert "repeat its command" in cause["hint"]
+
+
+def test_health_offers_the_reopening_in_place_of_an_undo_that_would_be_refused():
+    step = {"action": "topic.delete", "arguments": {"name": "t"}, "undo": {"action": "topic.create"}}
+    record = SimpleNamespace(document={"steps": [step]}, done=(), is_foreign=False)
+    work = stopped_work.StoppedWork("p", "", "ann", "", INTERRUPTED, record=record)
+    configs = marked({}, "deletion")
+    remedies = abandoned_cause(work, [ClosedTopic("t", configs, marker_of(configs))])["remedies"]
+    assert [" ".join(remedy["command"].split()[1:3]) for remedy in remedies] == [
+        "audit resume",
+        "config unset",
+        "audit close",
+    ]
