@@ -17,7 +17,7 @@ from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, Outcomes, Remains, RunningAction, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.admin.changes.snapshot import BY_STEP, Resource
+from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names
@@ -45,6 +45,7 @@ from logctl.services.backup.model.points import (
     point_time_ms,
     total_bytes,
 )
+from logctl.services.backup.model.selection import existing_topics
 from logctl.services.backup.model.store import BackupDamaged
 
 _RESOURCE: Final = Resource("backup-point", "new")
@@ -140,8 +141,9 @@ class PointRun:
         self._refuse_failures()
         self.gaps += source.gap_warnings()
         held_back = {place: end for place, end in held_back.items() if place[0] in source.topics}
+        hidden = self._hidden_topics()
         if not self._deletion:
-            self._warn_of_lost_topics()
+            self._warn_of_lost_topics(hidden)
             source.add_parts(index, with_schemas=self._arguments["schemas"])
         extents = list(extents_of(source.topics.values()))
         for damage in self._store.absent(extents).values():
@@ -150,7 +152,8 @@ class PointRun:
             id=index["id"],
             cluster_id=source.cluster_id,
             topics={name: topic["id"] for name, topic in source.topics.items()},
-            cluster_topics=source.names,
+            cluster_topics=sorted({*source.names, *hidden}),
+            hidden=hidden,
             parts=sorted(index.keys() - {"id", "topics"}),
             deletion=self._deletion,
             unfinished=source.unfinished,
@@ -167,12 +170,23 @@ class PointRun:
         keep_going(session)
         return point
 
-    def _warn_of_lost_topics(self) -> None:
+    def _hidden_topics(self) -> list[str]:
+        """Return the topics of earlier points that the cluster refuses to describe. A list of all topics omits them
+        as it omits deleted topics, so they are asked for by name."""
+        session, names = self._session, tuple(sorted(existing_topics(self._points).difference(self.source.names)))
+        if not names:
+            return []
+        session.deadline.renew()
+        return sorted(observe_topics(session.cluster, SnapshotRequest(names), session.deadline).failures)
+
+    def _warn_of_lost_topics(self, hidden: Collection[str]) -> None:
         source, command = self.source, partial(replace_command, self._session, self._arguments["store"])
         whole = {name: topic for name, topic in source.topics.items() if name not in source.unfinished}
         for sentence, is_gap in replaced_topics(self._store, self._points, whole, command):
             (self.gaps if is_gap else source.warnings).append(sentence)
-        absent = {name for point in self._points for name in point["topics"]}.difference(source.names, TEAM_TOPICS)
+        absent = {name for point in self._points for name in point["topics"]}.difference(
+            source.names, TEAM_TOPICS, hidden
+        )
         source.warnings += deleted_topics(self._points, self._selected(absent))
 
     def _selected(self, names: Collection[str]) -> set[str]:
@@ -233,7 +247,13 @@ class PointRun:
         """The last regular point that has exactly the topics that this run would have selected then."""
         regular = (point for point in reversed(self._points) if not point["deletion"])
         return next(
-            (point for point in regular if self._selected(point["cluster_topics"]) == set(point["topics"])), None
+            (
+                point
+                for point in regular
+                if self._selected({*point["cluster_topics"]}.difference(point.get("hidden", ())))
+                == set(point["topics"])
+            ),
+            None,
         )
 
     def _continued_partitions(self) -> dict[TopicPartition, SavedPartition]:

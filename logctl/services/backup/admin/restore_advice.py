@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.changes.registry import find
-from logctl.admin.changes.snapshot import Topic
+from logctl.admin.changes.snapshot import Resource, Topic
 from logctl.admin.configs.closing_marker import unmarked
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.journal.owners import read_owners
+from logctl.admin.journal.shapes import prose
 from logctl.admin.listings.wording import counted
+from logctl.admin.team.field_values import COUNTS, is_same
 from logctl.client.positions import Range
+from logctl.common.system import shell_words
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.model.points import SavedTopic
 from logctl.services.backup.model.selection import TopicSource
@@ -75,3 +80,22 @@ def in_place_warnings(topic: Topic, saved: SavedTopic, final: Mapping[str, str |
     own = unmarked(topic.configs or {})
     if lost := [f"{key}={value}" for key, value in sorted(own.items()) if final.get(key, value) != value]:
         yield f"the saved settings replace {', '.join(lost)} of topic {name}; keep a value with --config NAME=VALUE"
+    if gained := [f"{key}={value}" for key, value in sorted(final.items()) if value not in (None, own.get(key))]:
+        yield f"topic {name} gets the settings {', '.join(gained)}"
+
+
+def state_file_warnings(session: Session, name: str, configs: Mapping[str, str]) -> Iterator[str]:
+    """Yield a warning if a state file declares other settings. The values may be forged, so they are only shown."""
+    entry = read_owners(session).of(Resource("topic", name))
+    if entry is None:
+        return
+    declared = {key: entry.values.get(key) for key in entry.declared if key not in (EXISTENCE, *COUNTS)}
+    if other := {key: value for key, value in declared.items() if not is_same(key, value, configs.get(key), {})}:
+        restored = ", ".join(f"{key}={configs[key]}" if key in configs else f"no {key}" for key in other)
+        wanted = [prose(f"{key}={value}") for key, value in other.items()]
+        options = " ".join(f"--config {shell_words.quote(setting)}" for setting in wanted)
+        yield (
+            f"topic {name} gets {prose(restored)}, but the state file of owner {entry.owner} declares "
+            f"{', '.join(wanted)}: add {options}, or afterwards add --revert-drift topic/{name} to "
+            "`logctl state apply` of that owner's files"
+        )

@@ -12,6 +12,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
 from logctl.admin.changes.state_check import agrees
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.units import size_text, time_text
 from logctl.admin.listings.wording import counted
 from logctl.admin.restoring.denials import check_may_lift
@@ -21,7 +22,7 @@ from logctl.admin.restoring.target import restored_resource
 from logctl.admin.topics.changes import CreateTopicArguments
 from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
-from logctl.client.names import TEAM_TOPICS
+from logctl.client.names import RULES_TOPIC, TEAM_TOPICS
 from logctl.common.errors import Declined
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.joining import content_of
@@ -32,6 +33,7 @@ from logctl.services.backup.admin.restore_advice import (
     in_place_warnings,
     replace_hint,
     replacement_sentence,
+    state_file_warnings,
 )
 from logctl.services.backup.admin.restore_groups import RestoreConsumers, existing_groups, topic_readers
 from logctl.services.backup.admin.restore_ledger import RestoreLedger
@@ -147,7 +149,9 @@ class TopicPlanner:
             self._warnings += in_place_warnings(existing, self.saved, changes)
         elif existing:
             self._warnings += _other_settings(existing, topic["configs"])
-        self._warnings += self._group_warnings(groups)
+        if is_taken_over or not existing:
+            self._warnings += state_file_warnings(session, name, topic["configs"])
+        self._warnings += (*self._group_warnings(groups), *self._rules_warnings())
         summary = (protection.sentence(name, seals=arguments["replace"]),) if is_taken_over or not existing else ()
         if protection.by_brokers:
             return self._plan_of(arguments)._replace(summary=summary)
@@ -215,6 +219,15 @@ class TopicPlanner:
                 f"{named_groups(live)} will also have offsets in the copy {self._name}, whose unread records then "
                 "count as lag; add --no-groups unless the consumers are to move to the copy"
             )
+
+    def _rules_warnings(self) -> Iterator[str]:
+        """Yield a warning for the rules of another cluster, which bind only that cluster."""
+        if self._name != RULES_TOPIC:
+            return
+        point_id, (points, _) = self._source["base"] or self._source["following"], self._store.points()
+        if any(point["id"] == point_id and point["cluster_id"] != self._session.cluster.cluster_id for point in points):
+            command = command_for(self._session.target, "logctl audit share --rules FILE")
+            yield f"the restored rules of another cluster are inactive here; publish them with `{command}`"
 
     def _check_objects(self) -> None:
         for damage in self._store.absent(self._extents).values():

@@ -83,7 +83,8 @@ class Replacement(TypedDict):
 class Point(TypedDict):
     """The summary of a run. `topics`: the id of each saved topic. `cluster_topics`: all names in the cluster. `parts`:
     the optional fields of the index. `deletion`: the label of the deletion that the point was made for, or ''.
-    `unfinished`: the saved topics that a restore had only partly written. `excluded`: those left out on request."""
+    `unfinished`: the saved topics that a restore had only partly written. `excluded`: those left out on request.
+    `hidden`: the names in `cluster_topics` that come from earlier points, because the user may not describe them."""
 
     id: str
     cluster_id: str
@@ -93,6 +94,7 @@ class Point(TypedDict):
     deletion: str
     unfinished: list[str]
     excluded: NotRequired[list[str]]
+    hidden: NotRequired[list[str]]
     held_back: NotRequired[list[HeldPartition]]
     replacement: NotRequired[Replacement]
     records: int
