@@ -193,7 +193,13 @@ def plan_command(
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.common.collector import collector_paused
+    from logctl.common.errors import AccessDenied
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))._replace(needs_passwords=False)
-    with collector_paused():
-        return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose))
+    flags = ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose)
+    try:
+        with collector_paused():
+            return change(session, operation, flags)
+    except AccessDenied as error:
+        operation.explain_denial(error, session)
+        raise

@@ -58,6 +58,11 @@ class Applied(NamedTuple):
     """The fields that the file named earlier, and that may still be set."""
     locations: Mapping[str, Mapping[str, str]] = {}
     """By owner, the further fields of the claim."""
+    unmerged: Mapping[str, str | None] = {}
+    """The fields that files outside the default branch have changed, with their earlier declared values.
+    `state/unmerged.py` explains this field and the next two."""
+    unmerged_by: str = ""
+    unmerged_versions: Sequence[str] = ()
 
     def claims(self) -> list[Claim]:
         """Return the claims, first that of `owner`."""
@@ -87,6 +92,9 @@ _SHAPE: Final = object_of(
     declared=list_of(text),
     dropped=list_of(text),
     locations=mapping_of(text, object_of({}, **dict.fromkeys(_LOCATION, prose))),
+    unmerged=_VALUES,
+    unmerged_by=prose,
+    unmerged_versions=list_of(prose),
     owner=text,
     other_owners=mapping_of(text, prose),
     **dict.fromkeys(("file", "description", "source", "at"), prose),
@@ -95,7 +103,8 @@ _SHAPE: Final = object_of(
 
 def applied_from(entry: Mapping[str, Any]) -> Applied:
     """Read a stored entry. Raises ValueError."""
-    return Applied(**{"unconfirmed": {}, **_SHAPE(entry)})
+    applied = Applied(**{"unconfirmed": {}, **_SHAPE(entry)})
+    return applied._replace(unmerged_versions=tuple(applied.unmerged_versions))
 
 
 def applied_name(resource: Resource) -> str:

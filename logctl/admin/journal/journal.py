@@ -300,16 +300,16 @@ class Recording(Recorder):
 
 def written_by() -> dict[str, Any]:
     """Return the fields that name the author of a journal entry."""
-    return {"by": _who(), "pid": os.getpid()}
+    return {"by": author_name(), "pid": os.getpid()}
 
 
 def owner_name(folder: Path) -> str:
     """Return the name of this user, machine and journal for a lease: letters, digits, '.', '_' and '-'."""
-    who = re.sub(r"[^\w.-]+", "-", _who().partition(" ")[0].replace("@", "-at-"), flags=re.ASCII)
+    who = re.sub(r"[^\w.-]+", "-", author_name().partition(" ")[0].replace("@", "-at-"), flags=re.ASCII)
     return f"{who[:180]}-{zlib.crc32(os.fsencode(folder.absolute())):08x}"
 
 
-def _who() -> str:
+def author_name() -> str:
     """Return the user and the host; under sudo also the user who called it."""
     user = user_name()
     behind = os.environ.get("SUDO_USER")

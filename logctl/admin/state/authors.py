@@ -17,14 +17,17 @@ from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.state_check import about
 from logctl.admin.contexts.session import Session
-from logctl.admin.journal.applied import applied_name
+from logctl.admin.journal.applied import Values, applied_name
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.declarations import DeclarationStore
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journals import journal_to_read
 from logctl.admin.journal.merged import concerns
-from logctl.admin.team.field_values import changed_values, is_same
+from logctl.admin.team.field_values import changed_values, is_same, setting_values
 from logctl.common.errors import UsageError
+
+_RESTORE: Final = "restored settings"
+"""Stands for all settings that a topic's last restore did not set."""
 
 
 class _Adoption(NamedTuple):
@@ -56,7 +59,11 @@ class Authors:
     def of(self, difference: Difference) -> JournalledPlan | None:
         """Return the change that set the present value; None if another tool did, or the entry has expired."""
         record, value = self._last_changes.get((difference.resource, difference.field), (None, None))
-        return record if is_same(difference.field, value, difference.present, {}) else None
+        if record and is_same(difference.field, value, difference.present, {}):
+            return record
+        restore, _ = self._last_changes.get((difference.resource, _RESTORE), (None, None))
+        lacks_setting = difference.present is None and difference.field != EXISTENCE
+        return restore if restore and lacks_setting and (record is None or record.at < restore.at) else None
 
     def of_password(self, user: Resource) -> JournalledPlan | None:
         """Return the last change that replaced a password of the user."""
@@ -124,7 +131,16 @@ class Authors:
                     if was_known and _sets_password(change):
                         changes[change.resource, PASSWORD] = record, None
                     changes |= {(resource, field): (record, new) for resource, field, _, new in changed_values(change)}
+                for topic, configs in self._restored_settings(record):
+                    changes |= {(topic, field): (record, new) for field, new in {**configs, _RESTORE: None}.items()}
         return changes
+
+    def _restored_settings(self, record: JournalledPlan) -> Iterator[tuple[Resource, Values]]:
+        """Yield the topics that the plan has restored from a backup, with their settings, which its changes lack."""
+        for at, step in enumerate(record.document["steps"] if record.release else ()):
+            if "interim_configs" in step["arguments"] and record.step(at).state not in ("not begun", FAILED):
+                topic = step["arguments"].get("topic", {})
+                yield Resource("topic", str(topic.get("name"))), setting_values(topic.get("configs", {}))
 
     def _sent_changes(self, record: JournalledPlan) -> Iterator[Change]:
         """Yield the plan's changes that may have taken effect, if the plan concerns the resources."""

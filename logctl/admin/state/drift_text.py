@@ -62,11 +62,18 @@ def kept_warning(drift: Difference) -> Consequence:
     option = f"--revert-drift {quote(applied_name(drift.resource))}"
     if _is_password(drift):
         advice = f"to set the declared password, add {option}"
+    elif _has_added_partitions(drift):
+        advice = f"partitions cannot be removed, so {_adoption(drift)}"
     elif drift.needs_delete:
         advice = f"to adopt it, {_adoption(drift)}; to revert it, add --delete {option}"
     else:
         advice = f"to adopt it, {_adoption(drift)}; to revert it, add {option}"
     return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
+
+
+def _has_added_partitions(drift: Difference) -> bool:
+    is_count = drift.resource.kind == "topic" and drift.field == "partitions"
+    return is_count and bool(drift.present and drift.declared and int(drift.present) > int(drift.declared))
 
 
 def edit_row(edit: Difference) -> Consequence:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from logctl.admin.acls.acls import Grant
@@ -28,14 +30,16 @@ from logctl.admin.state.plan import ApplyState, ServiceOperations
 from logctl.admin.state.replication import factor_changes, leftover_settings
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.unfinished_signs import may_have_unfinished_work
+from logctl.admin.state.unmerged import read_checkout
 from logctl.admin.team.field_values import SET
+from logctl.admin.team.left_settings import reopening_command
 from logctl.admin.team.temporary_settings import TemporarySettings, read_temporary_settings
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.connection.link import NotOffered
 from logctl.client.description import description_of
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, UsageError
 
 
 class ImportAclFile(NamedTuple):
@@ -95,13 +99,7 @@ class ApplyFiles(NamedTuple):
 
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
-        declared = load_state(
-            self.paths,
-            deletes=self.delete,
-            prunes=self.prune,
-            parameters=self.parameters,
-            strimzi_users=self.strimzi_users,
-        )
+        declared = self._declared()
         _require_apis(session, declared)
         reads_journal = may_have_unfinished_work(session, declared.topics)
         moves = factor_changes(session, declared, self.move_limits, may_be_throttled=reads_journal)
@@ -112,12 +110,13 @@ class ApplyFiles(NamedTuple):
         temporary = read_temporary_settings(session.cluster) if reads_journal or moves else TemporarySettings()
         if declared.topics:
             temporary.restoring = topics_with_interim_settings(identified_cluster(session), session.deadline)
-        state = state._replace(temporary=temporary)
+        state = state._replace(temporary=temporary, reopening=partial(reopening_command, session))
         last = ownership = None
         if self._needs_record(declared):
             last = read_last_applied(session, self.on_drift, prunes=self.prune or bool(self.taken_over))
         if last:
             locations = FileLocations(self.paths, declared.files, self.parameters)
+            last = last._replace(checkout=read_checkout(locations))
             ownership = Ownership(declared, last.entries, locations, self.taken_over)
             asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
             declared = declared._replace(removals=ownership.removals(asked))
@@ -128,6 +127,24 @@ class ApplyFiles(NamedTuple):
         state = state._replace(declared=declared, services=services, last_applied=last, ownership=ownership)
         state = state._replace(on_drift=self.on_drift, reverts=self.reverts)
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
+
+    def explain_denial(self, error: AccessDenied, session: Session) -> None:
+        """Add all rights that the plan lacks to the error. The files are read again, which stdin does not allow."""
+        from logctl.admin.state.plan_rights import name_missing_rights
+
+        if "AUTHORIZATION" in (error.kafka_name or "") and all(
+            os.path.isfile(path) or os.path.isdir(path) for path in self.paths
+        ):
+            name_missing_rights(error, session, self._declared())
+
+    def _declared(self) -> Declared:
+        return load_state(
+            self.paths,
+            deletes=self.delete,
+            prunes=self.prune,
+            parameters=self.parameters,
+            strimzi_users=self.strimzi_users,
+        )
 
     def _needs_record(self, declared: Declared) -> bool:
         """Whether the applied values are read. Files with only the sections of services need no broker."""

@@ -40,6 +40,7 @@ class FileLocations:
         self._by_file: dict[str, Claim] = {}
         self.folders: dict[Path, set[str]] = {}
         """The names of the files that are read, by folder."""
+        self.repository_folders: list[Path] = []
         for file in files:
             if file == "-" or file.startswith("/dev/"):
                 continue
@@ -51,6 +52,8 @@ class FileLocations:
             self._roots[tree] = root
             path = (folder / name).relative_to(root) if tree.startswith(REPOSITORY) else folder / name
             self._by_file[file] = Claim("", source, tree, path.as_posix(), self._parameters)
+            if tree.startswith(REPOSITORY) and folder not in self.folders:
+                self.repository_folders.append(folder)
             self.folders.setdefault(folder, set()).add(name)
         self._sources = {claim.source for claim in self._by_file.values()} or {""}
         self._whole_folders = {folder for folder, names in self.folders.items() if names >= _state_files_in(folder)}
@@ -72,6 +75,9 @@ class FileLocations:
         if file is None:
             return False
         return file.parent in self._whole_folders or file.name in self.folders.get(file.parent, ())
+
+    def reads_whole(self, folder: Path) -> bool:
+        return folder in self._whole_folders
 
     def is_gone(self, claim: Claim) -> bool:
         """Whether the claim's file was in this tree, and no longer exists."""

@@ -36,6 +36,7 @@ from logctl.admin.state.files import Declared, Item, items_if_valid, resource_of
 from logctl.admin.state.foreign_topics import STRIMZI
 from logctl.admin.state.locations import FileLocations, digest
 from logctl.admin.state.removals import Removals
+from logctl.admin.state.unmerged import is_unmerged_removal
 from logctl.common.errors import UsageError
 from logctl.common.system.shell_words import quote
 
@@ -171,7 +172,11 @@ class Ownership:
     def removals(self, asked: Removals) -> Removals:
         """Return the options of the command with what the record says."""
         return asked._replace(
-            left_behind={name: prose(claim.owner) for name, claim in self._left_behind.items()},
+            left_behind={
+                name: prose(claim.owner)
+                for name, claim in self._left_behind.items()
+                if not is_unmerged_removal(self._entries[name])
+            },
             earlier_fields={name: fields for name in self._items if (fields := self.earlier_fields(name))},
             holder=self._holder,
         )
@@ -256,7 +261,8 @@ class Ownership:
                 )
 
     def _is_in_doubt(self, name: str) -> bool:
-        return all(map(self._may_be_superseded, self._remaining_claims(name)))
+        is_removed = is_unmerged_removal(self._entries[name])
+        return not is_removed and all(map(self._may_be_superseded, self._remaining_claims(name)))
 
     def _may_be_superseded(self, claim: Claim) -> bool:
         if claim in self._inherited or claim.heir in self._groups or self._locations.is_read(claim):

@@ -25,7 +25,7 @@ from logctl.admin.acls import acls
 from logctl.admin.changes.consequence import Consequence, Severity, Urgency, warning
 from logctl.admin.changes.drift import Difference, OnDrift
 from logctl.admin.changes.operation import STATE_FILES_TITLE, Operation, Plan, StateFiles, merge_plans
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, merged
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic, merged
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.journal.applied import Applied, applied_name
 from logctl.admin.listings.wording import counted, join_names
@@ -41,6 +41,7 @@ from logctl.admin.state.owners import Ownership
 from logctl.admin.state.replication import FactorChanges
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.state.topic_plans import declared_topics, plan_topics
+from logctl.admin.state.unmerged import is_unmerged_removal
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
@@ -93,6 +94,8 @@ class ApplyState(NamedTuple):
     reverts: Sequence[str] = ()
     hidden_topics: Mapping[str, LogctlError] = {}
     """The dropped topics that the cluster refuses to describe."""
+    reopening: Callable[[Topic], str] = lambda topic: ""
+    """Returns the command that reopens a topic which is closed for its deletion; else ''."""
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -177,9 +180,15 @@ class ApplyState(NamedTuple):
         unseen = {f"user/{name}" for name in snapshot.failures} | {f"topic/{name}" for name in self.hidden_topics}
         gone = set(ownership.left_behind()) - existing - unseen
         shared = {name for part in parts for name in part.of_others if self.declared.removals.deletes}
+        if last.checkout.differs:
+            gone -= {name for name in gone if is_unmerged_removal(last.entries[name])}
         entries = []
         for entry in ownership.with_claims({entry.name: entry for entry in values}, shared.__contains__):
             old = last.entries.get(entry.name)
+            if entry.name in removed and (removal := last.checkout.removal_record(entry)):
+                entries.append(removal._replace(at=""))
+                removed.remove(entry.name)
+                continue
             is_own = entry.name in ownership.declared_names
             if entry != old or (is_own and (entry.unconfirmed or entry.name in last.unshared)):
                 entries.append(entry._replace(at=""))
@@ -263,7 +272,7 @@ class ApplyState(NamedTuple):
         note = _unchanged_note(strays, left_behind, unverified)
         if names := join_names(name for part in parts for name in part.uncompared):
             sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
-            if whole.steps or note != _MATCHES or self.declared.kept:
+            if whole.steps or strays or left_behind or unverified or self.declared.kept:
                 unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
                 remarks.append(Consequence("passwords-not-compared", Severity.NOTE, unverified[0]))
             else:

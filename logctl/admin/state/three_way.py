@@ -10,6 +10,8 @@ setting that the record lacks was not set. A resource that no apply has recorded
 
 An apply stores its values before its first step, with the values that it replaces as `unconfirmed`. After a kill, both
 count as applied. A successful apply drops the unconfirmed values.
+
+What an operator has applied from files outside the default branch is drift too (`unmerged.py`).
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.removals import Removals
+from logctl.admin.state.unmerged import Checkout
 from logctl.admin.team.field_values import OPTIONAL, SET, is_same, stored_value
 
 
@@ -39,6 +42,7 @@ class LastApplied(NamedTuple):
     authors: Callable[[Collection[Resource]], Authors] | None = None
     unshared: Collection[str] = ()
     """The entries that only this machine has, although the cluster is shared."""
+    checkout: Checkout = Checkout()
 
 
 class Comparison:
@@ -66,7 +70,8 @@ class Comparison:
                 if stays and not (with_added and compared.is_complete):
                     continue
                 difference = difference._replace(is_edited=self._is_edited(compared, difference), needs_delete=stays)
-                difference = _with_author(difference, self._author(difference))
+                is_unmerged = self._is_unmerged(compared, difference)
+                difference = _with_author(difference, self._author(difference), may_be_apply=is_unmerged)
                 if compared.entry:
                     yield difference._replace(declaration=_flow_yaml(compared.entry))
                 else:
@@ -96,6 +101,8 @@ class Comparison:
     def _is_edited(self, compared: Compared, difference: Difference) -> bool:
         entry, field = self._entry(compared), difference.field
         declared = stored_value(field, difference.declared)
+        if field in (marks := self._marks(compared)):
+            return not is_same(field, declared, marks[field], self._types)
         return bool(entry and entry.declared and not is_same(field, declared, entry.values.get(field), self._types))
 
     def _author(self, difference: Difference) -> JournalledPlan | None:
@@ -104,13 +111,22 @@ class Comparison:
     def _entry(self, compared: Compared) -> Applied | None:
         """Return the last applied values, unless the resource had left both the files and the cluster."""
         entry = self._last.entries.get(applied_name(compared.resource))
-        return entry if entry and (entry.declared or compared.present) else None
+        return entry if entry and (entry.declared or compared.present or self._marks(compared)) else None
+
+    def _marks(self, compared: Compared) -> Values:
+        return self._last.checkout.binding_marks(self._last.entries.get(applied_name(compared.resource)))
+
+    def _is_unmerged(self, compared: Compared, difference: Difference) -> bool:
+        """Whether an apply from outside the default branch has replaced the value that was declared before."""
+        marks, field = self._marks(compared), difference.field
+        return field in marks and not is_same(field, stored_value(field, difference.present), marks[field], self._types)
 
     def _differences(self, compared: Compared) -> Iterator[Difference]:
         """Yield the differing fields. Of a resource that is missing, or that no file ever had, only the existence."""
         declared, present = compared.declared, compared.present
         is_missing = EXISTENCE in declared and not present
-        is_stray = EXISTENCE in present and not declared and not self._entry(compared)
+        is_unknown = not self._entry(compared) or self._marks(compared).get(EXISTENCE, SET) is None
+        is_stray = EXISTENCE in present and not declared and is_unknown
         fields: Iterable[str] = [EXISTENCE]
         if not (is_missing or is_stray):
             fields = dict.fromkeys((*declared, *(field for field in present if field not in OPTIONAL)))
@@ -123,6 +139,8 @@ class Comparison:
 
     def _is_drift(self, compared: Compared, difference: Difference) -> bool:
         entry, field = self._entry(compared), difference.field
+        if self._is_unmerged(compared, difference):
+            return True
         if entry is None or not _has_field(entry, field):
             return self._is_unrecorded_drift(compared, difference, entry)
         present = stored_value(field, difference.present)
@@ -158,7 +176,7 @@ class Comparison:
                 values, unconfirmed = self._values_after(compared, old, kept)
                 earlier = self._removals.earlier_fields.get(name, ())
                 undeclared = (field for field in compared.present if field not in (*compared.declared, *OPTIONAL))
-                yield old._replace(
+                new = old._replace(
                     values=values,
                     is_complete=compared.is_complete,
                     unconfirmed=unconfirmed,
@@ -166,6 +184,13 @@ class Comparison:
                     dropped=sorted(field for field in undeclared if field in earlier),
                     description=prose(getattr(item.wanted, "description", "")),
                 )
+                drift = self._drift.get(compared.resource, {})
+                staying = [
+                    field
+                    for field in drift
+                    if (compared.resource, field) in kept or self._stays(compared, drift[field])
+                ]
+                yield self._last.checkout.marked(old, new, staying)
 
     def _values_after(
         self, compared: Compared, old: Applied, kept: Collection[tuple[Resource, str]]
@@ -188,8 +213,8 @@ class Comparison:
         return {field: value for field, value in values.items() if value is not None}, unconfirmed
 
 
-def _with_author(difference: Difference, record: JournalledPlan | None) -> Difference:
-    if record is None or record.is_of_state_files:
+def _with_author(difference: Difference, record: JournalledPlan | None, *, may_be_apply: bool = False) -> Difference:
+    if record is None or (record.is_of_state_files and not may_be_apply):
         return difference
     return difference._replace(author=Author(record.plan_id, record.by, record.at, record.login))
 

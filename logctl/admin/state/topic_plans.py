@@ -55,6 +55,11 @@ def plan_topics(state: ApplyState, snapshot: Snapshot) -> KindPlan:
             part.refused.append(f"{where}: topic {topic.name} is an internal topic and cannot be declared")
         else:
             part.refused.extend(_impossible(wanted, topic, where, snapshot, moved))
+            if command := state.reopening(topic):
+                part.refused.append(
+                    f"{where}: topic {topic.name} is closed for its deletion, and refuses all writes; "
+                    f"unless that deletion is still running, reopen the topic with `{command}`"
+                )
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
             _compare_topic(part, wanted, topic, snapshot, state)

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from logctl.admin.changes.registry import find
-from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.compaction.cleaner_settings import TopicSettings, triggers_in
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target_flags import command_for
@@ -66,6 +66,14 @@ def _leftovers(
                 # The resume of a trim would delete the records.
                 command = _setting_command(name, replaced.own) if replaced.is_trim else f"logctl {replaced.command}"
                 yield _Leftover(replaced.sentence, command)
+
+
+def reopening_command(session: Session, topic: Topic) -> str:
+    """Return the command that reopens a topic which is closed for its deletion; else ''. Raises LogctlError."""
+    marker = closing_of(session.cluster, topic)
+    if marker is None or marker.purpose != "deletion":
+        return ""
+    return command_for(session.target, _setting_command(topic.name, marker.own))
 
 
 def _setting_command(topic: str, own: TopicSettings) -> str:

@@ -12,13 +12,19 @@ from logctl.admin.state.locations import FileLocations
 from logctl.admin.state.owners import Ownership
 from logctl.admin.state.plan import ApplyState
 from logctl.admin.state.three_way import LastApplied
+from logctl.admin.state.unmerged import read_checkout
 
 
-def planned(paths, snapshot, entries, *, deletes=False, prunes=False, parameters=None, take_over=(), **options):
+def planned(
+    paths, snapshot, entries, *, deletes=False, prunes=False, parameters=None, take_over=(), operator=None, **options
+):
     declared = load_state(paths, deletes=deletes, prunes=prunes, parameters=parameters)
-    ownership = Ownership(declared, entries, FileLocations(paths, declared.files, parameters or {}), take_over)
+    locations = FileLocations(paths, declared.files, parameters or {})
+    ownership, last = Ownership(declared, entries, locations, take_over), LastApplied(entries)
+    if operator:
+        last = last._replace(checkout=read_checkout(locations)._replace(operator=operator))
     declared = declared._replace(removals=ownership.removals(declared.removals))
-    return ApplyState(declared, last_applied=LastApplied(entries), ownership=ownership, **options).plan(snapshot)
+    return ApplyState(declared, last_applied=last, ownership=ownership, **options).plan(snapshot)
 
 
 def rule(name):

@@ -1,0 +1,168 @@
+"""Protects what an operator applies from an edited working copy or a branch, until the default branch agrees.
+
+Theory of operation
+-------------------
+An apply whose files differ from the repository's default branch marks each field whose declaration it changes, with the
+value that was declared before. Existence is such a field, and a removed resource keeps its record for the mark.
+
+An apply whose files are not known to differ takes a marked value for drift, unless the same operator made the mark, or
+the default branch has since had the files that made the mark. Agreement or a revert clears the mark. An apply whose
+files differ ignores all marks, so a job that deploys another branch or rendered files sees only edits.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from functools import cache, partial
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.drift import EXISTENCE
+from logctl.admin.journal.applied import Applied, Values
+from logctl.admin.journal.journal import author_name
+from logctl.admin.state.locations import FileLocations, digest
+from logctl.admin.team.field_values import SET
+from logctl.common.system.folders import NoHome, state_home
+
+_DEFAULT_BRANCHES: Final = tuple(f"refs/remotes/origin/{name}" for name in ("HEAD", "main", "master"))
+_OBJECT_ID: Final = re.compile(r"[0-9a-f]{40,64}")
+_STATE_FILE: Final = re.compile(r".+\.(ya?ml|json)", re.IGNORECASE)
+_LINK_MODE: Final = "120000"
+_PATIENCE_S: Final = 10.0
+_VERSIONS_MAX: Final = 8
+
+
+class Checkout(NamedTuple):
+    """How the files of a command relate to the default branch."""
+
+    operator: str = ""
+    versions: tuple[str, ...] = ()
+    """If the files differ: the ids of the default branch's commit, and of the contents that differ."""
+    was_merged: Callable[[tuple[str, ...]], bool] = lambda versions: False
+
+    @property
+    def differs(self) -> bool:
+        return bool(self.versions)
+
+    def binding_marks(self, entry: Applied | None) -> Values:
+        """Return the marks that make a value drift for this command."""
+        if entry is None or not entry.unmerged or self.differs or entry.unmerged_by == self.operator:
+            return {}
+        return {} if self.was_merged(tuple(entry.unmerged_versions)) else entry.unmerged
+
+    def marked(self, old: Applied, new: Applied, drift: Collection[str]) -> Applied:
+        """Return a declared resource's new record with its marks. `drift`: the fields whose drift stays."""
+        if not self.differs:
+            marks = self.binding_marks(old)
+            return _with_marks(new, {field: marks[field] for field in marks if field in drift or EXISTENCE in drift})
+        before, after = _declared_values(old), _declared_values(new)
+        changed = {field: before.get(field) for field in (*before, *after) if before.get(field) != after.get(field)}
+        if not changed:
+            return new
+        marks = {**changed, **old.unmerged}
+        return _with_marks(
+            self._signed(new), {field: marks[field] for field in marks if marks[field] != after.get(field)}
+        )
+
+    def removal_record(self, entry: Applied) -> Applied | None:
+        """Return the record that outlasts a resource which this command removes; None if no record is needed."""
+        if not self.differs or entry.unmerged.get(EXISTENCE, SET) is None:
+            return None
+        return self._signed(entry)._replace(declared=[], unmerged={EXISTENCE: SET}, unconfirmed={EXISTENCE: SET})
+
+    def _signed(self, entry: Applied) -> Applied:
+        return entry._replace(unmerged_by=self.operator, unmerged_versions=self.versions)
+
+
+def is_unmerged_removal(entry: Applied) -> bool:
+    """Return whether the record only keeps the mark of a finished removal."""
+    return entry.unmerged.get(EXISTENCE) == SET and not entry.declared and not entry.unconfirmed
+
+
+def _declared_values(entry: Applied) -> Values:
+    return {field: entry.values.get(field) for field in entry.declared}
+
+
+def _with_marks(entry: Applied, marks: Values) -> Applied:
+    return (
+        entry._replace(unmerged=marks) if marks else entry._replace(unmerged={}, unmerged_by="", unmerged_versions=())
+    )
+
+
+def read_checkout(locations: FileLocations) -> Checkout:
+    """Ask git about the files. Without git or a default branch, the files are not known to differ."""
+    branches: dict[Path, str] = {}
+    versions: tuple[str, ...] = ()
+    for folder in locations.repository_folders:
+        if commit := _default_commit(folder):
+            branches[folder] = commit
+            versions = versions or _differing_versions(folder, commit, locations)
+    return Checkout(_operator(), versions, cache(partial(_was_merged, branches)))
+
+
+def _operator() -> str:
+    """Return a digest of the user, the machine and logctl's home, which tells a job from a person of one account."""
+    with suppress(NoHome):
+        return digest([author_name(), state_home()])
+    return digest([author_name()])
+
+
+def _default_commit(folder: Path) -> str:
+    lines = _git(folder, "for-each-ref", "--format=%(refname) %(objectname)", *_DEFAULT_BRANCHES) or ""
+    commits = dict(line.split() for line in lines.splitlines())
+    return next((commits[name] for name in _DEFAULT_BRANCHES if name in commits), "")
+
+
+def _differing_versions(folder: Path, commit: str, locations: FileLocations) -> tuple[str, ...]:
+    """Return `Checkout.versions` for one folder. A checkout that is only behind the default branch does not differ."""
+    names = sorted(locations.folders[folder])
+    if (hashes := _git(folder, "hash-object", "--", *names)) is None:
+        return ()
+    contents = dict(zip(names, hashes.split(), strict=True))
+    differences = partial(_differences, folder, contents, is_whole=locations.reads_whole(folder))
+    if not (differing := differences(commit)):
+        return ()
+    base = (_git(folder, "merge-base", "HEAD", commit) or commit).strip()
+    if base != commit and not (differing := differences(base)):
+        return ()
+    return commit, *(contents[name] for name in differing[:_VERSIONS_MAX] if name in contents)
+
+
+def _differences(folder: Path, contents: Mapping[str, str], commit: str, *, is_whole: bool) -> list[str]:
+    """Return the names of the files that were changed, added or deleted since a commit. Links are not compared."""
+    if (listing := _git(folder, "ls-tree", "-z", commit)) is None:
+        return []
+    committed: dict[str, str | None] = {}
+    for line in filter(None, listing.split("\0")):
+        details, _, name = line.partition("\t")
+        mode, kind, content = details.split()
+        if kind == "blob" and (name in contents or (is_whole and _STATE_FILE.fullmatch(name))):
+            committed[name] = contents.get(name) if mode == _LINK_MODE else content
+    return sorted(name for name in {*contents, *committed} if contents.get(name) != committed.get(name))
+
+
+def _was_merged(branches: Mapping[Path, str], versions: Sequence[str]) -> bool:
+    """Return whether the default branch has had all these contents since the mark. The ids may be forged."""
+    if not 1 < len(versions) <= _VERSIONS_MAX + 1 or not all(map(_OBJECT_ID.fullmatch, versions)):
+        return False
+    since, *contents = versions
+
+    def has_gained(folder: Path, commit: str, content: str) -> bool:
+        options = ("--format=", "--raw", "--no-abbrev", "--no-renames", f"--find-object={content}")
+        changes = _git(folder, "log", *options, f"{since}..{commit}", "--") or ""
+        return any(line.split()[3:4] == [content] for line in changes.splitlines())
+
+    return any(all(has_gained(*branch, content) for content in contents) for branch in branches.items())
+
+
+def _git(folder: Path, *words: str) -> str | None:
+    """Return the output of git, or None if git is missing or fails."""
+    with suppress(OSError, subprocess.SubprocessError):
+        command = ["git", "-C", str(folder), *words]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=_PATIENCE_S, check=True)
+        return os.fsdecode(done.stdout)
+    return None
