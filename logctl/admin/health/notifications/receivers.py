@@ -13,22 +13,15 @@ import logging
 import re
 from collections.abc import Sequence
 from contextvars import ContextVar
-from pathlib import Path
 from typing import Any, Final
 
 from logctl.admin.health.notifications.messages import Notification
+from logctl.admin.health.notifications.pagers import pager_of
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.extras import require_packages
 from logctl.security.secret_sources import Ask, is_reference, resolve
 from logctl.security.secrets import Secret
 
-_ALERT_FIELDS: Final = {
-    "NotifyPagerDuty": ("dedup",),
-    "NotifyOpsgenie": ("alias", "entity"),
-    "NotifyJira": ("alias", "entity"),
-    "NotifySplunk": ("entity_id",),
-}
-"""Apprise's class of a pager -> the attributes that identify an alert."""
 _VERBATIM: Final = ("NotifyEmail", "NotifyJSON", "NotifyXML", "NotifyForm")
 _MARKUP_IN_TEXT: Final = ("NotifyDiscord", "NotifyGuilded", "NotifyMattermost", "NotifySlack", "NotifyZulip")
 _ACTIVE_MARKUP: Final = re.compile(r"[@<](?=\S)|\](?=\()|`(?=`)")
@@ -48,18 +41,14 @@ class _ReasonHandler(logging.Handler):
 
 
 class NotificationReceiver:
-    """One URL. `label` names the URL without any part of it. `folder`: where pagers keep the ids of their alerts.
-    Raises UsageError for an invalid URL."""
+    """One URL. `label` names the URL without any part of it. Raises UsageError for an invalid URL."""
 
-    def __init__(self, url: Secret, number: int, folder: Path) -> None:
+    def __init__(self, url: Secret, number: int) -> None:
         self._url = url
         self._service = _service_of(url, number)
         self._kind = type(self._service).__name__
         self.label = f"URL {number} ({self._service.service_name})"
-        self.is_pager = self._kind in _ALERT_FIELDS
-        if self.is_pager:  # other services would store their access tokens
-            self._service = _service_of(url, number, storage_path=str(folder / "pagers"), storage_mode="flush")
-            self._service.action = "map"  # by default, an all-clear opens another incident in PagerDuty
+        self.pager = pager_of(self._service, url.reveal())
         self._last: Notification | None = None
         self._reached: set[Any] = set()
 
@@ -68,20 +57,27 @@ class NotificationReceiver:
         secret, salted = (text.encode(errors="replace") for text in (self._url.reveal(), salt))
         return hashlib.pbkdf2_hmac("sha256", secret, salted, 100_000, 10).hex()
 
-    def send(self, notification: Notification) -> None:
-        """Make one attempt. Raises OperationFailed."""
+    def send(self, notification: Notification) -> str:
+        """Make one attempt, and return a warning or an empty string. Raises OperationFailed."""
         _reason.set("the server cannot be reached, or refuses the login or the message")
         try:
             self._skip_reached_recipients(notification)
-            for field in _ALERT_FIELDS.get(self._kind, ()):
-                setattr(self._service, field, notification.alert)
-            title, body = self._texts(notification)
-            if self._service.notify(body=body, title=title, notify_type=notification.type, body_format="text"):
+            if self._is_accepted(notification):
                 self._last = None
-                return
+                if self.pager and not self.pager.raise_rank(notification):
+                    return f"cannot raise the priority of the alert in {self.label}: {_reason.get()}"
+                return ""
         except Exception as error:  # each service fails in its own way
             _reason.set(f"Apprise raised {type(error).__name__}")
         raise OperationFailed(f"cannot notify {self.label}: {_reason.get()}")
+
+    def _is_accepted(self, notification: Notification) -> bool:
+        if self.pager and self._service.title_maxlen <= 0:  # Apprise puts the title before the body
+            notification = notification.without_heading()
+        title, body = self._texts(notification)
+        if self.pager:
+            return self.pager.send(notification, title, body)
+        return bool(self._service.notify(body=body, title=title, notify_type=notification.type, body_format="text"))
 
     def _skip_reached_recipients(self, notification: Notification) -> None:
         """Keep a retry from repeating the message to the URL's other recipients. Apprise does that only within its own
@@ -120,7 +116,7 @@ class NotificationReceiver:
         return f"```\n{html.escape(body, quote=False) if self._kind == 'NotifySlack' else body}\n```"
 
 
-def receivers_of(sources: Sequence[str], folder: Path, ask: Ask) -> list[NotificationReceiver]:
+def receivers_of(sources: Sequence[str], ask: Ask) -> list[NotificationReceiver]:
     """Return a receiver for each URL. A source is a URL, or names a secret with one URL a line. Raises UsageError."""
     require_packages("--notify", {"apprise": "apprise"})
     log = logging.getLogger("apprise")
@@ -133,15 +129,15 @@ def receivers_of(sources: Sequence[str], folder: Path, ask: Ask) -> list[Notific
         if not (found := [line for line in lines if line and not line.startswith("#")]):
             raise UsageError(f"--notify: {source if is_reference(source) else 'the value'} has no URL", _URL_HINT)
         urls += found
-    return [NotificationReceiver(Secret(url), number, folder) for number, url in enumerate(dict.fromkeys(urls), 1)]
+    return [NotificationReceiver(Secret(url), number) for number, url in enumerate(dict.fromkeys(urls), 1)]
 
 
-def _service_of(url: Secret, number: int, **storage: Any) -> Any:
+def _service_of(url: Secret, number: int) -> Any:
     from apprise import Apprise, AppriseAsset
 
     if re.search(r"[\s,]\w+://", url.reveal()):  # the first server would get the second URL as its path
         raise UsageError(f"--notify: URL {number} contains a second URL", "give one URL a line, or repeat --notify")
-    asset = AppriseAsset(app_id="logctl", app_desc="logctl", image_url_mask="", image_url_logo="", **storage)
+    asset = AppriseAsset(app_id="logctl", app_desc="logctl", image_url_mask="", image_url_logo="")
     try:
         service = Apprise.instantiate(url.reveal(), asset)
     except Exception:  # each service has its own parser

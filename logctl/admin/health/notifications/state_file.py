@@ -17,13 +17,15 @@ _VERSION: Final = 1
 
 
 class WatchStateFile:
-    """A file that cannot be read or written gives only a warning: a full disk must not prevent its own alert."""
+    """A file that cannot be read or written gives only a warning: a full disk must not prevent its own alert.
+    `told_ms`: the time of each open problem's last message, by the problem's key; loaded and saved with the state."""
 
     def __init__(self, path: Path, warn: Callable[[str], None]) -> None:
         self.path = path
+        self.told_ms: dict[str, int] = {}
         self._warn = warn
         self._lock: int | None = None
-        self._saved: WatchState | None = None
+        self._saved: tuple[WatchState, dict[str, int]] | None = None
         self._is_failing = False
 
     def claim(self) -> bool:
@@ -46,6 +48,7 @@ class WatchStateFile:
             stored = json.loads(self.path.read_bytes())
             if stored["version"] != _VERSION:
                 raise ValueError(stored["version"])
+            self.told_ms = {key: int(at_ms) for key, at_ms in dict(stored.get("told_ms", {})).items()}
             problems = [Problem(**fields) for fields in stored["problems"]]
             return after_restart(WatchState(problems, [ProblemEvent(**fields) for fields in stored["outbox"]]))
         except (FileNotFoundError, NotADirectoryError):
@@ -55,16 +58,17 @@ class WatchStateFile:
         return WatchState()
 
     def save(self, state: WatchState) -> None:
-        if state == self._saved:
+        if (state, self.told_ms) == self._saved:
             return
         document = {
             "version": _VERSION,
             "problems": [problem._asdict() for problem in state.problems],
             "outbox": [event._asdict() for event in state.outbox],
+            "told_ms": self.told_ms,
         }
         try:
             atomic_write(self.path, json.dumps(document), 0o600, durable=True)
-            self._saved, self._is_failing = state, False
+            self._saved, self._is_failing = (state, dict(self.told_ms)), False
         except OSError as error:
             self._report(error)
 

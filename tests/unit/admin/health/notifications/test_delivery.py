@@ -1,4 +1,4 @@
-"""Delivery through Apprise: retries, restarts, secrets, markup, length limits and pagers."""
+"""Delivery through Apprise: retries, restarts, secrets, markup and length limits."""
 
 from __future__ import annotations
 
@@ -51,9 +51,9 @@ def play(sender, hour, *names):
 
 
 @pytest.fixture
-def receiver(tmp_path, monkeypatch):
+def receiver(monkeypatch):
     monkeypatch.setattr("apprise.URLBase.throttle", lambda *_, **__: None)
-    return lambda url: receivers_of([url], tmp_path, None)[0]
+    return lambda url: receivers_of([url], None)[0]
 
 
 @pytest.fixture
@@ -160,18 +160,6 @@ def test_a_long_message_loses_only_whole_lines(receiver, posted):
     assert lines[2].endswith("-C prod")
 
 
-@pytest.mark.parametrize("url", ["pagerduty://key@api", "splunk://route@api", "opsgenie://api", "jira://api"])
-def test_a_pagers_alert_is_closed_with_its_last_problem_also_after_restarts(posted, start, url):
-    for hour, names in enumerate(("ab", "abc", "bc", "c")):
-        with closing(start(url)) as sender:
-            play(sender, hour, *names)
-            sender.drain()
-    first, second, end = (body.get("dedup_key") or body.get("entity_id") or body.get("alias") for _, body in posted)
-    assert first != second
-    address, body = posted[2]
-    assert address.endswith("/id1/close") or (end == first and {"resolve", "RECOVERY"} & {*body.values()})
-
-
 @pytest.fixture
 def health(tmp_path):
     with webhook() as unused:  # no test here connects to the cluster
@@ -199,6 +187,10 @@ def test_a_test_message_reaches_each_url_of_a_file(health, tmp_path):
     [
         "URL",
         "URL --watch 1s --wait",
+        "URL --watch 30s --remind 4",
+        "URL --watch 30s --remind soon",
+        "URL --notify-test --remind 4h",
+        "URL --watch 30s --notify-group a offline-partitions",
         "URL --watch 1s --fail-on warning",
         "noURL --notify-test",
         "env:URL --notify-test",
