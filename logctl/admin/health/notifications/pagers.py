@@ -69,6 +69,8 @@ class Pager:
             limits.append("a critical problem ranks no higher than a warning there")
         elif self._has_fixed_rank:
             limits.append(f"the URL sets '{self._kind.rank}', so a critical problem ranks no higher than a warning")
+        elif self._kind.ranks and self._kind.ranks[0] == "low":
+            limits.append("a warning, such as a stalled group, has low priority and may not ring; ?priority=high rings")
         if reminds and not self.can_remind:
             limits.append("--remind does not apply, because each reminder could open another alert")
         return limits

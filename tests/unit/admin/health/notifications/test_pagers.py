@@ -149,3 +149,8 @@ def test_a_limited_watch_drops_other_problems_and_warns_once_of_an_unmatched_pat
         notifier.look(lambda _: view)
     assert [health.causes for health in rounds] == [[own], [own]]
     assert warnings == ["no group matches --notify-group typo*"]
+
+
+def test_a_watch_says_where_a_warning_may_not_ring():
+    assert "may not ring" in limits("ilert://il1api0123456789abcdef")
+    assert "may not ring" not in limits("ilert://il1api0123456789abcdef?priority=high")
