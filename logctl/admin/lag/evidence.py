@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.commit_pattern import CommitPattern
+from logctl.admin.groups.commit_pattern import PATIENCE_S, CommitPattern
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.lag.trend import SlowWord
 from logctl.admin.timeline.timeline import OffsetSample, Timeline
@@ -21,6 +21,9 @@ from logctl.client.positions import TopicPartition
 _LONG_WAIT_S: Final = 20.0
 NO_REBALANCES: Final = (-math.inf,) * 3
 _KEPT: Final = 5
+_CLEARED_SHARE: Final = 0.2
+_FIRST_PAUSE_S: Final = (60.0, 135.0)
+"""The ages of a new group between which a consumer without a long cycle commits."""
 
 
 class Standstill(NamedTuple):
@@ -47,6 +50,14 @@ class Wait(NamedTuple):
 class Rewind(NamedTuple):
     at_s: float
     from_offset: int
+
+
+class OffsetReset(NamedTuple):
+    """An operator's reset to `offset`, which left at least `lag` records unread."""
+
+    at_s: float
+    offset: int
+    lag: int
 
 
 class Membership(NamedTuple):
@@ -78,6 +89,18 @@ class LagEvidence:
     """The last change of members before the first sample, which may have ended an outage."""
     pattern: CommitPattern = field(default=CommitPattern(0, None, False))
     has_past: bool = False
+    logged_s: float = -math.inf
+    """When the group's records in the offsets topic were last read."""
+    left_s: float = -math.inf
+    """When a group without members was last active, if that time is known without the group's past."""
+    replaced_s: float = -math.inf
+    """When a long standstill last ended with another owner, as after a reset."""
+    resets: dict[TopicPartition, OffsetReset] = field(default_factory=dict)
+    """The resets after which the consumer has yet to show that it works."""
+    reset_s: float = -math.inf
+    """The time of the last known reset."""
+    young_since_s: float = -math.inf
+    """When the group appeared, if the group may have a long cycle that it has had no time to show."""
     committed_s: float = -math.inf
     """When the group last committed."""
     resting_s: float = -math.inf
@@ -118,8 +141,21 @@ class LagEvidence:
         elif not wait.is_minimum:
             self.prompt.add(place)
 
+    def add_move(self, from_s: float, until_s: float) -> None:
+        """Note that a position moved between these times."""
+        if _FIRST_PAUSE_S[0] <= from_s - self.young_since_s and until_s - self.young_since_s <= _FIRST_PAUSE_S[1]:
+            self.young_since_s = -math.inf
+
     def add_rewind(self, place: TopicPartition, rewind: Rewind) -> None:
         self.rewinds[place] = sorted([*self.rewinds.get(place, ()), rewind])[-_KEPT:]
+
+
+def is_cleared(timeline: Timeline, column: int, wait: Wait, before: int, after: int) -> bool:
+    """Return whether a move between these offsets has cleared a good part of the records that waited. Only then can
+    the wait be a habit."""
+    if wait.seconds < PATIENCE_S or before < 0 or after >= timeline.samples[-1].ends[column]:
+        return True
+    return timeline.reached_s(column, after) - timeline.reached_s(column, before) >= wait.seconds * _CLEARED_SHARE
 
 
 def consumer_of(entry: PartitionLag) -> str | None:

@@ -107,7 +107,7 @@ class _Partitions:
     """What a group's commits show in some partitions: those of a topic, or of a consumer."""
 
     def __init__(self, evidence: LagEvidence, columns: Sequence[int] = ()) -> None:
-        self._timeline, self.columns = evidence.timeline, list(columns)
+        self._timeline, self._reset_s, self.columns = evidence.timeline, evidence.reset_s, list(columns)
 
     @cached_property
     def leftover(self) -> int:
@@ -115,7 +115,7 @@ class _Partitions:
 
     @cached_property
     def delays_s(self) -> tuple[float, float]:
-        return habits.usual_delay_s(self.commits)
+        return habits.usual_delay_s([commit for commit in self.commits if commit.after_s > self._reset_s])
 
     @cached_property
     def commits(self) -> list[Commit]:
@@ -182,32 +182,49 @@ class _Judge:
         return topics
 
     def _position(self, column: int, consumer: _Partitions) -> _Position:
+        """Return the figures of a partition with unread records."""
         evidence, entry, now_s = self._evidence, self._rows[column], self._now_s
-        standstill = evidence.standstills[entry[:2]]
-        offset = evidence.first_ends.get(entry[:2], entry.aged_offset)
-        age_s, rhythm_s = evidence.timeline.age_s(column, offset), habits.rhythm_s(evidence, entry[:2])
-        since_s = standstill.since_s
-        if now_s - evidence.watched_s > (evidence.pattern.interval_s or self._patience_s) + 1 and evidence.has_past:
-            # The position has missed a commit under observation. Earlier, it may have waited for other partitions.
-            since_s = min(since_s, max(standstill.suspected_s, evidence.resting_s))
-        if now_s - standstill.suspected_s <= min(self._allowance_s, self._patience_s / 2):
+        place = entry.topic, entry.partition
+        standstill, offset = evidence.standstills[place], evidence.first_ends.get(place, entry.aged_offset)
+        age_s, rhythm_s = evidence.timeline.age_s(column, offset), habits.rhythm_s(evidence, place)
+        since_s = self._proved_since_s(standstill)
+        has_just_moved = now_s - standstill.suspected_s <= min(self._allowance_s, self._patience_s / 2)
+        if has_just_moved:
             return _Position(column, entry, now_s - since_s, now_s - since_s, age_s, rhythm_s, self._patience_s)
         from_s, restarts = self._start_of_consumer(standstill.suspected_s)
         if self._is_running and (leftover := self._topics[entry.topic].leftover):
             age_s = evidence.timeline.age_s(column, offset + leftover)
             from_s = max(from_s, now_s - min(2 * age_s, age_s + self._interval_s))  # the interval includes the filling
-        overtaken, first_s = 0, self._samples[0].at_s
-        for after_s, at_s, arrival_s in consumer.commits[
-            bisect_left(consumer.commits, (standstill.suspected_s + 1,)) :
-        ]:
-            if restarts < _REPEATS and arrival_s < min(after_s - self._allowance_s, max(from_s, first_s) + SLACK_S):
-                from_s, overtaken = max(from_s, at_s), 0
-            overtaken += arrival_s > from_s
+        from_s, overtaken = self._after_other_backlogs(consumer, standstill, from_s, restarts)
         patience_s = self._patience_in(entry, standstill, rhythm_s, overtaken)
-        if 0 < evidence.gap_s - from_s < patience_s:
-            from_s = evidence.gap_s  # consumers need time to rejoin after an outage
+        began_in_outage = 0 < evidence.gap_s - from_s < patience_s
+        if began_in_outage:
+            from_s = evidence.gap_s  # consumers need time to rejoin
         still_s = now_s - max(since_s, from_s)
         return _Position(column, entry, still_s, now_s - from_s, age_s, rhythm_s, patience_s, overtaken, restarts)
+
+    def _proved_since_s(self, standstill: Standstill) -> float:
+        """Return since when a position has stood. A commit that is missed under observation confirms the past, apart
+        from the time in which the position may have waited for other partitions."""
+        evidence = self._evidence
+        has_missed_commit = self._now_s - evidence.watched_s > (evidence.pattern.interval_s or self._patience_s) + 1
+        if has_missed_commit and evidence.has_past:
+            return min(standstill.since_s, max(standstill.suspected_s, evidence.resting_s))
+        return standstill.since_s
+
+    def _after_other_backlogs(
+        self, consumer: _Partitions, standstill: Standstill, from_s: float, restarts: int
+    ) -> tuple[float, int]:
+        """Return when the consumer last worked on an older backlog, at least `from_s`, and `overtaken` since then."""
+        overtaken, first_s = 0, self._samples[0].at_s
+        first = bisect_left(consumer.commits, (standstill.suspected_s + 1,))
+        for after_s, at_s, arrival_s in consumer.commits[first:]:
+            was_backlog = arrival_s < after_s - self._allowance_s
+            was_older = arrival_s < max(from_s, first_s) + SLACK_S
+            if was_backlog and was_older and restarts < _REPEATS:
+                from_s, overtaken = max(from_s, at_s), 0
+            overtaken += arrival_s > from_s
+        return from_s, overtaken
 
     def _start_of_consumer(self, since_s: float) -> tuple[float, int]:
         """Return from when a standstill counts, and its `restarts`."""
@@ -404,19 +421,17 @@ class _Judge:
         return LagVerdict("stalled", reason, never=True, still_s=still_s, progress=progress, blames_record=blames)
 
     def _blames_record(self, position: _Position, progress: Progress) -> bool:
-        """Return whether the next record is the likely cause of a stall. A slow consumer, a dead instance and a poll
-        that takes too long hold up all partitions of a member. A record that crashes its readers leaves no survivor."""
+        """Return whether the next record is the likely cause of a stall. A slow or paused consumer, a dead instance
+        and a long poll hold up all partitions of a member, also if the member has only one. A record that crashes its
+        readers leaves no survivor."""
         entry, still_s = position.entry, position.still_s
         if entry.member and progress == "stuck-partition":
             own = [late for row, late in zip(self._rows, self._late, strict=True) if row.member is entry.member]
             return 0 < sum(own) <= len(own) / 2
-        is_alive = entry.member is not None and entry.member.instance_id is None and still_s >= MAX_POLL_S
-        blames: dict[Progress, bool] = {
-            # Each run may read some of the other partitions before it meets the record.
-            "restarting": sum(age >= still_s / 2 for age in self._ages_s) == 1 and not self._has_survivors(position),
-            "stuck-consumer": is_alive and sum(self._late) == 1,
-        }
-        return blames.get(progress, False)
+        if progress != "restarting" or self._has_survivors(position):
+            return False
+        # Each run may read some of the other partitions before it meets the record.
+        return sum(age >= still_s / 2 for age in self._ages_s) == 1
 
     @cached_property
     def _ages_s(self) -> list[float]:
@@ -486,12 +501,18 @@ class _Judge:
     def _with_facts(self, verdict: LagVerdict, entry: PartitionLag, position: _Position) -> LagVerdict:
         evidence = self._evidence
         behind_s = max(position.suspected_s, self._now_s - evidence.oldest_s(entry))
-        if behind_s < PATIENCE_S:
+        if behind_s < PATIENCE_S or self._has_only_old_timestamps(position):
             return verdict
         facts = f"{duration_text(behind_s * 1000)} behind"
         if math.isfinite(evidence.committed_s):
             facts += f", last commit {duration_text(max(1, round(self._now_s - evidence.committed_s)) * 1000)} ago"
         return verdict._replace(reason=f"{facts}; {verdict.reason}", facts=facts)
+
+    def _has_only_old_timestamps(self, position: _Position) -> bool:
+        """Return whether a moving position has records that arrived lately, or that the next commits will cover."""
+        step = self._evidence.standstills[position.entry[:2]].step or 0
+        is_covered = self._unread(position) * self._interval_s < step * PATIENCE_S
+        return position.suspected_s < PATIENCE_S and (position.age_s < PATIENCE_S or is_covered)
 
     def _with_rates(self, verdict: LagVerdict, column: int, pace: Pace) -> LagVerdict:
         (begin, end), (first, last) = pace.reads, pace.writes

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.groups.commit_pattern import PAST_S
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.lag.evidence import LagEvidence
@@ -41,6 +42,10 @@ class JudgedGroup(NamedTuple):
     partitions: tuple[LagVerdict, ...]
     quota: ReachedQuota | None = None
     low_quota: ReachedQuota | None = None
+    was_reset: bool = False
+    """An operator has moved an offset, and the consumer has not shown since that it works."""
+    young_for_s: float | None = None
+    """The age of a group that may be in one of its first cycles."""
 
 
 class LagModel:
@@ -50,6 +55,7 @@ class LagModel:
         self.limits = limits or LagLimits()
         self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
         self._looks = self.now_ms = 0
+        self._has_listed = False
         self._times_s = deque[float](maxlen=4)
         self.evidence: dict[str, LagEvidence] = {}
         self.unread: set[str] = set()
@@ -71,7 +77,10 @@ class LagModel:
             if lag.group.kind != SHARE:
                 name = lag.group.name
                 evidence = self.evidence[name] = absent.pop(name) if name in absent else LagEvidence(lag, at_s)
+                if not evidence.samples and self._has_listed:
+                    evidence.young_since_s = at_s
                 add_sample(evidence, at_s, now_ms, lag, follows_gap=was_paused or name in self.unread)
+        self._has_listed = self._has_listed or bool(lags)
         self.unread = {name for name, evidence in absent.items() if at_s - evidence.samples[-1].at_s < HISTORY_S}
         self.evidence |= {name: absent[name] for name in self.unread}
         self._latest = {name: self._latest[name] for name in self._latest.keys() & self.evidence}
@@ -95,7 +104,7 @@ class LagModel:
         """Return the verdicts on a group of the latest sample. `is_batch_job`: the operator has declared the group's
         times without members as usual. `is_watcher`: further samples will follow."""
         judged = self._latest.get(lag.group.name)
-        if not (judged and judged.verdict[:4] == _IDLE and judged.found == lag):
+        if not (judged and judged.verdict[:4] == _IDLE and judged.found == lag and not judged.was_reset):
             judged = self._latest[lag.group.name] = self._judged(lag, is_batch_job, is_watcher)
         return judged
 
@@ -122,7 +131,9 @@ class LagModel:
             whole = _with_held_back(whole, lag.partitions)
             pairs = zip(verdicts, lag.partitions, strict=True)
             verdicts = tuple(_with_held_back(verdict, (entry,)) for verdict, entry in pairs)
-        return JudgedGroup(lag, whole, verdicts)
+        age_s = evidence.samples[-1].at_s - evidence.young_since_s
+        young_for_s = age_s if age_s < PAST_S and not allowed_s else None
+        return JudgedGroup(lag, whole, verdicts, was_reset=bool(evidence.resets), young_for_s=young_for_s)
 
 
 def _between_runs(verdict: LagVerdict) -> LagVerdict:

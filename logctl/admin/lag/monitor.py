@@ -27,6 +27,8 @@ from logctl.common.errors import LogctlError
 
 _PROBE_EVERY_S: Final = 10.0
 _MAX_SETTLING_S: Final = 13.0
+_WRITES_S: Final = 7.0
+_RETIRED_S: Final = 86_400.0
 
 
 class LagMonitor:
@@ -51,8 +53,10 @@ class LagMonitor:
         """Further samples will follow, so the first sample gives no verdict that needs confirmation."""
         self.read_meanwhile: Callable[[Cluster, Sequence[GroupLag], Deadline], None] = lambda *_: None
         """A caller's read that needs only the offsets of a sample. It runs together with the fetches of records."""
+        self.left_ms: Mapping[str, int] = {}
+        """When groups without members were last active, as far as `read_meanwhile` has found."""
         self._quotas, self._has_quotas = QuotaTracker(), False
-        self._pasts, self._next_probe_s = PastReader(), 0.0
+        self._pasts, self._next_probe_s = PastReader(self._model.limits), 0.0
 
     def look(
         self,
@@ -88,7 +92,7 @@ class LagMonitor:
             sample.failures.update(aged.failures)
         self.add(lags, at_s, wall_ms)
         is_thorough = any((self._model.limits.patience_s, self._wanted.names))
-        self.probe(lags, ClusterProbes(cluster, deadline, ahead=ahead, is_thorough=is_thorough))
+        self.probe(lags, ClusterProbes(cluster, deadline, ahead=ahead, is_thorough=is_thorough, of_faults=of_faults))
         return sample._replace(groups=lags)
 
     def second_sample_s(self) -> float:
@@ -151,13 +155,15 @@ class LagMonitor:
         self._model.add(self._clock(), ())
 
     def probe(self, lags: Sequence[GroupLag], probes: ClusterProbes) -> None:
-        """Read what explains the lag in the latest sample. A group's earlier commits are read once."""
+        """Read what explains the lag in the latest sample."""
         at_s = self._clock()
         model = self._model
         model.allowed_delays = probes.allowed_delays()
         self._pasts.complete(
             {name: model.evidence[name] for name in model.evidence.keys() - model.unread}, probes, at_s
         )
+        for name in self.left_ms.keys() & model.evidence:
+            model.evidence[name].left_s = model.evidence[name].time_s(self.left_ms[name])
         running = [lag for lag in lags if lag.group.members and self._model.has_unread(lag)]
         if self._model.has_rates(running) and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
@@ -190,11 +196,14 @@ def _settling_s(evidence: LagEvidence) -> float:
     Only timestamps may show a standstill, and silent members may be returning from an outage of the cluster. For a
     group that has ended, the doubt is whether its topics get records with old timestamps."""
     wait_s, standstills = evidence.logged_interval_s + 2, evidence.standstills.values()
+    if not evidence.lag.group.members and not 2 < wait_s <= _MAX_SETTLING_S:
+        wait_s = _WRITES_S  # no commit is awaited
     if not (standstills and 2 < wait_s <= _MAX_SETTLING_S):
         return 0.0
     is_unproved = any(entry.since_s - entry.suspected_s >= PATIENCE_S for entry in standstills)
     if evidence.lag.group.members:
         silent_s = evidence.watched_s - max(evidence.committed_s, min(entry.suspected_s for entry in standstills))
         return wait_s * (is_unproved or silent_s >= PATIENCE_S)
-    seems_older = min(map(evidence.oldest_s, evidence.lag.partitions)) < evidence.committed_s - PATIENCE_S
-    return wait_s * (is_unproved and seems_older)
+    active_s = max(evidence.committed_s, evidence.left_s)
+    seems_older = min(map(evidence.oldest_s, evidence.lag.partitions)) < active_s - PATIENCE_S
+    return wait_s * (is_unproved and seems_older and evidence.watched_s - active_s < _RETIRED_S)

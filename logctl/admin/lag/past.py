@@ -10,13 +10,14 @@ from __future__ import annotations
 import math
 from array import array
 from bisect import bisect_right
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, pattern_of
-from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait
+from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait, is_cleared
+from logctl.admin.lag.resets import add_resets, reset_times_ms, without_resets
 from logctl.admin.lag.trend import latest_until
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline, offset_array
@@ -24,6 +25,8 @@ from logctl.client.positions import TopicPartition
 
 _JOIN_S: Final = 10.0
 """A new member may skip the records of this time, before it has looked up the end."""
+_SAME_TIME_S: Final = 0.5
+"""By how much two reads may differ in the time of one record."""
 _WRITES_NEEDED: Final = 3
 _RECENT_S: Final = 180.0
 
@@ -38,35 +41,80 @@ class GroupPast(NamedTuple):
     is_cut_off: bool = False
 
 
-def add_commits(evidence: LagEvidence, log: GroupLog) -> None:
-    """Add when and how often the group commits."""
-    evidence.pattern = pattern_of(log)
+def add_commits(evidence: LagEvidence, log: GroupLog) -> set[int]:
+    """Add when and how often the group commits, and the group's resets. Return the times of the resets."""
+    resets_ms = reset_times_ms(log)
+    add_resets(evidence, log, resets_ms)
+    evidence.pattern, evidence.logged_s = pattern_of(without_resets(log, resets_ms)), evidence.samples[-1].at_s
     ends_s = [evidence.time_s(two.at_ms) for one, two in pairwise(log.changes) if one.members & two.members]
     evidence.rebalances_s = [*NO_REBALANCES, *ends_s[: bisect_right(ends_s, evidence.watched_s)]][-len(NO_REBALANCES) :]
     newest = (commit for commits in log.commits.values() for commit in commits[-1:])
     evidence.committed_s = max((evidence.time_s(commit.at_ms) for commit in newest), default=evidence.committed_s)
+    return resets_ms
 
 
 def add_past(evidence: LagEvidence, past: GroupPast) -> None:
-    """Add the time before the first sample."""
-    add_commits(evidence, past.log)
-    evidence.has_past = True
-    logged = [Membership(evidence.time_s(at_ms), members) for at_ms, members in past.log.changes]
+    """Add a past. For the time that the log covers, its members and waits replace those that samples have shown."""
+    resets_ms = add_commits(evidence, past.log)
     known_s = evidence.time_s(max((from_ms for from_ms, _ in past.log.spans), default=evidence.now_ms))
     known_s = max(known_s, evidence.samples[-1].at_s - PAST_S)
-    earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
-    first = Membership(-math.inf, frozenset() if earlier else evidence.memberships[0].members)
-    evidence.rejoined_s = [first, *earlier][-1].at_s
-    merged = [first, *earlier, *evidence.memberships]
-    evidence.memberships = [next(same) for _, same in groupby(merged, attrgetter("members"))]
+    _replace_memberships(evidence, past.log)
     timeline = Timeline()
     timeline.places, timeline.samples = evidence.timeline.places, _earlier_samples(evidence, past) + evidence.samples
+    moves = [_moves(past.log, place) for place in timeline.places]
+    for index, own in enumerate(moves):
+        ends = past.ends.get(timeline.places[index], ())
+        _replace_waits(evidence, timeline, index, own, known_s, resets_ms, has_arrivals=len(set(ends)) > 1)
+    if not evidence.has_past:
+        _date_birth(evidence, past, moves)
+        _add_earlier_time(evidence, past, timeline, moves, known_s)
+        evidence.has_past = True
+
+
+def _replace_memberships(evidence: LagEvidence, log: GroupLog) -> None:
+    """Take the members from the log. Samples stay for the times before and after the logged changes."""
+    logged = [Membership(evidence.time_s(at_ms), members) for at_ms, members in log.changes]
+    logged = [entry for entry in logged if entry.at_s < evidence.samples[-1].at_s]
+    known, latest = evidence.memberships, evidence.memberships[-1]
+    if not evidence.has_past:
+        earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
+        known = [Membership(-math.inf, frozenset() if earlier else known[0].members), *known]
+        evidence.rejoined_s = [known[0], *earlier][-1].at_s
+    if logged:
+        before = [entry for entry in known if entry.at_s < logged[0].at_s - _SAME_TIME_S]
+        after = [entry for entry in known if entry.at_s > logged[-1].at_s + _SAME_TIME_S]
+        known = [*before, *logged, *after, latest._replace(at_s=evidence.samples[-1].at_s)]
+    evidence.memberships = [next(same) for _, same in groupby(known, attrgetter("members"))]
+
+
+def _moves(log: GroupLog, place: TopicPartition) -> list[LoggedCommit]:
+    """Return the first commit of each of a partition's positions."""
+    return [next(same) for _, same in groupby(log.commits.get(place, ()), attrgetter("offset"))]
+
+
+def _date_birth(evidence: LagEvidence, past: GroupPast, moves: Sequence[Sequence[LoggedCommit]]) -> None:
+    """Date a group whose whole life may lie in the log. Members that joined before the log belong to an older group."""
+    log = past.log
+    if past.is_cut_off:
+        return
+    firsts_ms = [change.at_ms for change in log.changes[:1]] + [own[0].at_ms for own in moves if own]
+    firsts_s = [evidence.time_s(at_ms) for at_ms in firsts_ms]
+    is_older = not firsts_s or (evidence.lag.group.members and not log.changes)
+    evidence.young_since_s = -math.inf if is_older else min(evidence.watched_s, *firsts_s)
+    for at_s in {evidence.time_s(move.at_ms) for own in moves for move in own[1:]}:
+        evidence.add_move(at_s, at_s)
+
+
+def _add_earlier_time(
+    evidence: LagEvidence, past: GroupPast, timeline: Timeline, logged: Sequence[Sequence[LoggedCommit]], known_s: float
+) -> None:
+    """Add the standstills and the samples of the time before the first sample."""
     writes_s: set[float] = set()
     for index in range(len(timeline.places)):
         steps = pairwise(timeline.samples)
         grown = [(one.at_s, two.at_s) for one, two in steps if UNKNOWN < one.ends[index] < two.ends[index]]
         writes_s.update(until_s for _, until_s in grown)
-        moves = _add_waits(evidence, past.log, timeline, index, known_s)
+        moves = _until_offset(logged[index], evidence.samples[0].committed[index])
         evidence.resting_s = max([evidence.resting_s, *(evidence.time_s(move.at_ms) for move in moves[1:][-1:])])
         _date_standstill(evidence, timeline, index, moves, grown, known_s, past)
     if len(writes_s) >= _WRITES_NEEDED and evidence.watched_s - max(writes_s) <= _RECENT_S:
@@ -85,24 +133,49 @@ def _earlier_samples(evidence: LagEvidence, past: GroupPast) -> list[OffsetSampl
     return samples
 
 
-def _add_waits(
-    evidence: LagEvidence, log: GroupLog, timeline: Timeline, index: int, known_s: float
-) -> list[LoggedCommit]:
-    """Add a partition's waits and rewinds, and return the first commit of each of its positions."""
-    place, first = timeline.places[index], evidence.samples[0]
-    moves = [next(same) for _, same in groupby(log.commits.get(place, ()), attrgetter("offset"))]
-    while moves and moves[-1].offset != first.committed[index]:
-        moves.pop()  # committed after the first sample
+def _until_offset(moves: Sequence[LoggedCommit], offset: int) -> Sequence[LoggedCommit]:
+    """Return the moves without those that followed a sample with this offset."""
+    count = len(moves)
+    while count and moves[count - 1].offset != offset:
+        count -= 1
+    return moves[:count]
+
+
+def _replace_waits(
+    evidence: LagEvidence,
+    timeline: Timeline,
+    index: int,
+    moves: Sequence[LoggedCommit],
+    known_s: float,
+    resets_ms: Collection[int],
+    *,
+    has_arrivals: bool,
+) -> None:
+    """Take a partition's waits and rewinds from the log. Those before the log's first move stay.
+    `has_arrivals`: the records' timestamps fall into the past, and so can date the wait before the first move."""
+    place, moves = timeline.places[index], _until_offset(moves, evidence.samples[-1].committed[index])
+    if not moves:
+        return
+    first_s = evidence.time_s(moves[0].at_ms)
+    kept_s = max(first_s, known_s) - _SAME_TIME_S
+    if waits := [wait for wait in evidence.long_waits.pop(place, ()) if wait.at_s < kept_s]:
+        evidence.long_waits[place] = waits
+    if place in evidence.rewinds:
+        evidence.rewinds[place] = [rewind for rewind in evidence.rewinds[place] if rewind.at_s < kept_s]
     joined = evidence.memberships[1:2] if evidence.lag.group.members else []  # a job's records wait for its run
     from_s, offset = max([known_s, *(entry.at_s for entry in joined)]), UNKNOWN
+    starts_s = [two.at_s for one, two in pairwise(evidence.memberships) if not one.members]
     for at_ms, following in moves:
         at_s = evidence.time_s(at_ms)
         if following < offset:
             evidence.add_rewind(place, Rewind(at_s, offset))
         unread_s = max(from_s, timeline.reached_s(index, max(offset, 0)))
-        evidence.add_wait(place, Wait(at_s, at_s - unread_s, offset == UNKNOWN))
+        wait = Wait(at_s, at_s - unread_s, offset == UNKNOWN)
+        begins_run = any(from_s <= start_s <= at_s for start_s in starts_s)
+        has_worked = begins_run or is_cleared(timeline, index, wait, offset, following)
+        if has_worked and at_ms not in resets_ms and (has_arrivals or not wait.is_minimum):
+            evidence.add_wait(place, wait)
         from_s, offset = at_s, following
-    return moves
 
 
 def _date_standstill(

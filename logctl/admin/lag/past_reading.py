@@ -55,9 +55,11 @@ class PastReading:
         patience: Callable[[], Deadline],
         *,
         is_thorough: bool,
+        of_faults: bool = False,
     ) -> None:
         """Fill `logs` and `pasts`. `patience` returns the time for a request that a silent broker may hold up.
-        `is_thorough`: each late group gets the whole past."""
+        `is_thorough`: each late group gets the whole past. `of_faults`: so does each group without members, if those
+        are few."""
         self._prompt, self._late = {lag.group.name for lag in prompt}, {lag.group.name: lag for lag in late}
 
         def read_short_span() -> None:
@@ -72,7 +74,7 @@ class PastReading:
             together(self._cluster, read_short_span, lambda: self._search(late, ages_s, patience()))
             self._tail.keep(self._late)
             if not is_thorough:
-                self._take_short_pasts(deadline)
+                self._take_short_pasts(deadline, of_faults and are_few(lag for lag in late if not lag.group.members))
             together(
                 self._cluster,
                 lambda: self._tail.read_since(self._whole_ms, deadline),
@@ -95,12 +97,12 @@ class PastReading:
             self._prompt = {name for name, log in logs.items() if not shows_interval(log)}
             self._tail.keep(self._prompt | self._late.keys())
 
-    def _take_short_pasts(self, deadline: Deadline) -> None:
+    def _take_short_pasts(self, deadline: Deadline, doubts_idle: bool) -> None:
         """Keep the pasts that need no more than the short span, and leave the other readable groups as late."""
         tail, late, present_ms, standing = self._tail, self._late, self._now_ms, set()
         logs = tail.logs(self._short_ms)
         for name, log in logs.items():
-            if past := spans.short_past(late[name], log, self._ends, present_ms):
+            if past := spans.short_past(late[name], log, self._ends, present_ms, doubts_idle):
                 self.pasts[name] = past
             elif spans.is_standing(late[name], log, present_ms, present_ms):
                 standing.add(name)

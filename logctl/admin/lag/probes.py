@@ -32,8 +32,8 @@ _TIMEOUT_S: Final = 5.0
 
 class ClusterProbes:
     """Reads from the cluster within a part of the time that is left for one sample. `delays_s`: the allowed delays, if
-    the caller has read them. `ahead`: the result of `read_ahead` for the same sample. `is_thorough`: each late
-    group gets the whole past."""
+    the caller has read them. `ahead`: the result of `read_ahead` for the same sample. `is_thorough`,
+    `of_faults`: as in `PastReading.run`."""
 
     def __init__(
         self,
@@ -42,9 +42,10 @@ class ClusterProbes:
         delays_s: Mapping[str, float] | None = None,
         ahead: PastReading | None = None,
         is_thorough: bool = False,
+        of_faults: bool = False,
     ) -> None:
         self._cluster, self._delays_s, self._ahead = cluster, delays_s, ahead
-        self._is_thorough = is_thorough
+        self._is_thorough, self._of_faults = is_thorough, of_faults
         self.broker_count = len(cluster.brokers)
         self._limit = deadline.at_most(deadline.left_s * 0.75)
 
@@ -76,7 +77,9 @@ class ClusterProbes:
 
         reading, self._ahead = self._ahead or PastReading(self._cluster), None
         limit = self._limit.at_most(self._limit.left_s * 0.8)
-        reading.run(prompt, late, limit, lambda: self._deadline, is_thorough=self._is_thorough)
+        reading.run(
+            prompt, late, limit, lambda: self._deadline, is_thorough=self._is_thorough, of_faults=self._of_faults
+        )
         return reading.logs, reading.pasts
 
     def allowed_delays(self) -> Mapping[str, float]:

@@ -146,7 +146,9 @@ class QuotaTracker:
         """Return a stalled group as held back if it uses up its quota, or else with a quota that is too small."""
         name, verdict = judged.found.group.name, judged.verdict
         if (used_up := self._used_up.get(name)) and _is_slow(verdict):
-            return JudgedGroup(judged.found, _starved(verdict), tuple(map(_starved, judged.partitions)), used_up.quota)
+            return judged._replace(
+                verdict=_starved(verdict), partitions=tuple(map(_starved, judged.partitions)), quota=used_up.quota
+            )
         if exceeded := self._exceeded.get(name):
             verdict = verdict._replace(reason=f"{verdict.reason}; {exceeded.quota.shortfall_text}")
             return judged._replace(verdict=verdict, low_quota=exceeded.quota)

@@ -7,10 +7,11 @@ from collections.abc import Mapping
 from operator import ge
 from typing import Final
 
-from logctl.admin.groups.commit_pattern import PAST_S
+from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S
 from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_ownership import is_purged_by
-from logctl.admin.lag.evidence import LagEvidence, Membership, Rewind, Standstill, Wait
+from logctl.admin.lag.evidence import LagEvidence, Membership, Rewind, Standstill, Wait, consumer_of, is_cleared
+from logctl.admin.lag.resets import settle_resets
 from logctl.admin.lag.trend import HISTORY_S, latest_until, thin
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, offset_array
 from logctl.client.positions import TopicPartition
@@ -37,6 +38,7 @@ def add_sample(evidence: LagEvidence, at_s: float, now_ms: int, lag: GroupLag, *
     evidence.lag, evidence.now_ms = _with_unlisted(evidence, at_s, lag), now_ms
     _add_offsets(evidence, at_s)
     _follow_positions(evidence, before, step_s, uncounted_s)
+    settle_resets(evidence)
     if evidence.losses:
         recent = {place: loss for place, loss in evidence.losses.items() if at_s - loss[0] < _LOSS_SHOWN_S}
         rows = (row._replace(skipped=recent.get(row[:2], (0, 0))[1]) for row in evidence.lag.partitions)
@@ -76,8 +78,16 @@ def _follow_positions(
         step = max(0, committed[index]) - (old.committed or 0)
         if step:
             wait = Wait(at_s, at_s - standstill.since_s, standstill.step is None) if standstill else Wait(at_s, 0.0)
-            waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
-            evidence.add_wait(place, wait)
+            has_stood = standstill is not None and at_s - standstill.suspected_s >= PATIENCE_S
+            was_replaced = has_stood and old.member is not None and consumer_of(old) != consumer_of(entry)
+            if was_replaced:
+                evidence.replaced_s = at_s
+            begins_run = old.member is None and entry.member is not None
+            has_worked = begins_run or is_cleared(evidence.timeline, index, wait, old.committed or 0, committed[index])
+            if has_worked and not was_replaced:
+                waits_s.append(0.0 if wait.is_minimum else wait.seconds - step_s)
+                evidence.add_wait(place, wait)
+            evidence.add_move(at_s - step_s, at_s)
             _add_move(evidence, index, old, step)
         if entry.committed is entry.reported is None and (
             entry.member or place in first_ends or not evidence.lag.group.members

@@ -35,14 +35,17 @@ EarlierEnds = Mapping[TopicPartition, Mapping[int, int]]
 """The end offsets of each partition, by their ages in seconds."""
 
 
-def short_past(lag: GroupLag, log: GroupLog, ends: EarlierEnds, now_ms: int) -> GroupPast | None:
-    """Return the past of an idle, on-time or trailing group from the log of the short span; None for other groups."""
+def short_past(
+    lag: GroupLag, log: GroupLog, ends: EarlierEnds, now_ms: int, doubts_idle: bool = False
+) -> GroupPast | None:
+    """Return the past of an idle, on-time or trailing group from the log of the short span; None for other groups.
+    `doubts_idle`: a group that seems idle may be a dead consumer of records with old timestamps."""
     if not _is_calm(log, now_ms):
         return None
     rows = [row for row in lag.partitions if row.end is not None]
     if not (lag.group.members or log.commits):
         is_idle = all(row.end in (row.start, ends[row[:2]][PAST_S]) for row in rows)
-        return past_of(lag, log, ends, now_ms, SHORT_S, [PAST_S]) if is_idle else None
+        return past_of(lag, log, ends, now_ms, SHORT_S, [PAST_S]) if is_idle and not doubts_idle else None
     new_ms = now_ms - (1.2 * (pattern_of(log).interval_s or 0.0) + SLACK_S) * 1000
     late = (row for row in rows if row.may_lag and has_waited(row, new_ms))
     if all(_is_trailing(row, log, ends[row[:2]], now_ms) for row in late):

@@ -40,6 +40,8 @@ class GroupReadings(NamedTuple):
     offset_expiries: Mapping[str, OffsetExpiry] = MappingProxyType({})
     checked_groups: frozenset[str] = frozenset()
     listed_groups: frozenset[str] = frozenset()
+    reset_groups: frozenset[str] = frozenset()
+    described_groups: Sequence[GroupLag] = ()
 
 
 class UnassignedGroups:
@@ -93,6 +95,8 @@ class BacklogReader:
             self._expiries.read(cluster, (lag for lag in groups if not lag.group.members and lag.total), deadline),
             frozenset(lag.group.name for lag in groups if all(row.end is not None for row in lag.partitions)),
             frozenset(lag.group.name for lag in groups),
+            frozenset(group.found.group.name for group in judged if group.was_reset),
+            groups,
         )
 
     def retention(self, cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RetentionRules]:
@@ -106,6 +110,7 @@ class BacklogReader:
             lambda: self._read_retention_ahead(cluster, lags, deadline),
             lambda: self._expiries.read_ahead(cluster, (lag for lag in lags if lag.total), deadline),
         )
+        self._sampler.monitor.left_ms = self._expiries.left_ms
 
     def _read_retention_ahead(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> None:
         self._retention_ahead = {}
@@ -128,8 +133,9 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             low_quota,
             lag.total,
             lag.is_fully_scaled,
+            young_for_s,
         )
-        for lag, _, verdicts, quota, low_quota in groups
+        for lag, _, verdicts, quota, low_quota, _, young_for_s in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
 

@@ -91,6 +91,8 @@ class Backlog(NamedTuple):
     """The lag of the whole group, including the partitions in which the group keeps up."""
     is_fully_scaled: bool = False
     """Each partition has a member of its own."""
+    young_for_s: float | None = None
+    """The age of a group that may be in one of its first cycles."""
 
     def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""
@@ -163,6 +165,9 @@ class Evidence(NamedTuple):
     checked_groups: frozenset[str] = frozenset()
     """The groups whose offsets, ends and retention were all read."""
     listed_groups: frozenset[str] = frozenset()
+    reset_groups: frozenset[str] = frozenset()
+    """The groups whose consumers have not shown since an operator's reset that they work."""
+    described_groups: Sequence[GroupLag] = ()
     previous_causes: Sequence[Cause] = ()
     unfinished_work: Sequence[Cause] = ()
     onsets: Mapping[str, Onset] = MappingProxyType({})

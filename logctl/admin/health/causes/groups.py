@@ -28,7 +28,7 @@ from logctl.admin.health.causes.model import (
     read_remedy,
     set_aside_remedy,
 )
-from logctl.admin.health.causes.settings import duration_setting
+from logctl.admin.health.causes.settings import duration_setting, size_setting
 from logctl.admin.health.causes.slow_groups import burst_note, burst_text, quota_cause
 from logctl.admin.lag.words import (
     FASTER_CONSUMERS,
@@ -53,6 +53,9 @@ _HOUR_MS: Final = 3_600_000
 _PAST_STEP_MS: Final = 60_000
 """The past dates a standstill to within this time."""
 _SHOWN_PARTITIONS: Final = 5
+_LONGEST_FIRST_CYCLE_S: Final = 660.0
+"""Sinks commonly rotate their files every ten minutes."""
+_NO_PAUSES: Final = ("stuck-partition", "restarting", "rebalancing")
 _STALL_TITLES: Final[Mapping[str | None, str]] = {
     "never-committed": "is stalled before its first commit",
     "restarting": "is stalled and keeps restarting",
@@ -69,14 +72,18 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
     advisers = hooks(lambda plugin: plugin.group_advice, GroupAdvice) if evidence.backlogs else []
     for whole in sorted(evidence.backlogs, key=_affected_records, reverse=True):
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
-        losing = _lost(backlog) or _about_to_lose(evidence, backlog)
-        standing = _full_window(evidence, backlog) or _throttled(evidence, backlog) or _stalled(evidence, backlog)
+        losing = _lost(evidence, backlog) or _about_to_lose(evidence, backlog)
+        throttled = _throttled(evidence, backlog)
+        standing = _full_window(evidence, backlog) or throttled or _stalled(evidence, backlog)
         standing = standing or _unowned(evidence, backlog) or _repeating(evidence, backlog)
         if not (standing or losing):
             standing = _stopped(evidence, backlog) or _overdue(backlog) or _slow(evidence, backlog)
             standing = standing or _suspected(evidence, backlog) or burst_note(evidence, backlog) or _late(backlog)
-        if standing:
+        if standing and standing is throttled:
+            standing["may_be_older"] = standing["since_ms"] is None
+        elif standing:
             _date(standing, evidence, backlog)
+            standing["quiet_until_ms"] = _quiet_until_ms(evidence, backlog)
         if standing and not backlog.partitions[0][0].is_shared:
             history = ["group", "history", *positional(backlog.group)]
             standing["remedies"].append(read_remedy(SHOW_HISTORY, history))
@@ -131,6 +138,16 @@ def _date(found: Cause, evidence: Evidence, backlog: Backlog) -> None:
     elif verdict.still_s and (found["severity"] != "info" or found["kind"] == "group-stalled"):
         since_ms = found["since_ms"] = found["since_ms"] or evidence.now_ms - round(verdict.still_s * 1000)
         found["may_be_older"] = (entry.oldest_ms or 0) < since_ms - _PAST_STEP_MS
+
+
+def _quiet_until_ms(evidence: Evidence, backlog: Backlog) -> int | None:
+    """Return until when a young group's standstill may be a pause between two commits or two runs."""
+    verdicts = [verdict for _, verdict in _affected(backlog)]
+    may_pause = all(one.word in ("stalled", "stopped") and one.progress not in _NO_PAUSES for one in verdicts)
+    if backlog.young_for_s is None or not may_pause:
+        return None
+    left_s = _LONGEST_FIRST_CYCLE_S - max(verdict.still_s for verdict in verdicts)
+    return evidence.now_ms + round(left_s * 1000) if left_s > 0 else None
 
 
 def _delay_advice(backlog: Backlog) -> str:
@@ -500,7 +517,7 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
 # -- retention ---------------------------------------------------------------------------------------------------------
 
 
-def _lost(backlog: Backlog) -> Cause | None:
+def _lost(evidence: Evidence, backlog: Backlog) -> Cause | None:
     behind = [judged for judged in backlog.partitions if judged[0].lost]
     if not behind:
         return None
@@ -517,6 +534,9 @@ def _lost(backlog: Backlog) -> Cause | None:
     elif all(entry.skipped for entry, _ in behind):
         hint = "the consumers have resumed; with auto.offset.reset=latest they have also skipped records that still "
         hint, remedies = f"{hint}exist, which `logctl group reset --to-earliest` delivers", []
+    extensions = [remedy for topic in numbers for remedy in _longer_retention(evidence, topic)]
+    if extensions and not behind[0][0].is_shared:
+        hint += "; extend the retention, or further records are lost while the group is behind"
     return cause(
         "group-losing-records",
         "critical" if backlog.members else "warning",
@@ -526,10 +546,23 @@ def _lost(backlog: Backlog) -> Cause | None:
         f"deleted before being read by group {backlog.group}",
         hint=hint,
         effects=_partition_effects(behind),
-        remedies=remedies,
+        remedies=[*remedies, *extensions],
         extent_text=f"{lost:,} lost",
         extent=2,  # a mute of the warning before the loss must not cover the loss
     )
+
+
+def _longer_retention(evidence: Evidence, topic: str) -> list[Remedy]:
+    """Return the remedies that raise each limit of a topic that has deleted unread records."""
+    if topic in evidence.emergency_limits:
+        return restoring_remedies(topic, evidence.emergency_limits[topic])
+    rules, longer = evidence.retention.get(topic), {}
+    if rules and rules.deletes and rules.retention_ms >= 0:
+        longer["retention.ms"] = duration_setting(max(3 * rules.retention_ms, SHORT_RETENTION_MS))
+    if rules and rules.deletes and rules.retention_bytes >= 0:
+        longer["retention.bytes"] = size_setting(3 * rules.retention_bytes)
+    label = f"extend the retention of {topic}"
+    return [change_remedy(label, "config set", topic=[topic], settings=longer)] if longer else []
 
 
 def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:

@@ -181,7 +181,8 @@ def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
 
 
 def _verdict_line(item: Mapping[str, Any], *, on_terminal: bool) -> str:
-    """Return the first line. Scripts read the verdict from a piped line, so that line names no other severity."""
+    """Return the first line. Scripts read the verdict from a piped line, so only a critical problem replaces the
+    verdict there."""
     size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
     muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
     denied = sum(len(cause["effects"]) for cause in item["causes"] if cause["kind"] == "not-permitted")
@@ -190,7 +191,8 @@ def _verdict_line(item: Mapping[str, Any], *, on_terminal: bool) -> str:
     has_gaps = item["verdict"] == "healthy" and any(map(is_unchecked, item["causes"]))
     status = "partly unchecked" if has_gaps else item["verdict"]
     count = sum(map(needs_attention, item["causes"]))
-    if count and on_terminal and status == "healthy":
+    is_critical = any(needs_attention(cause) and cause["severity"] == "critical" for cause in item["causes"])
+    if count and (on_terminal or is_critical) and status == "healthy":
         return f"cluster {item['name']} needs attention: {figures}; {counted(count, 'problem')}"
     attention = f"; {counted(count, 'problem')} {'needs' if count == 1 else 'need'} attention" if count else ""
     return f"cluster {item['name']} is {status}: {figures}{attention}"

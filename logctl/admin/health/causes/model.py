@@ -93,6 +93,9 @@ class Cause(TypedDict):
     unchecked_since_ms: Annotated[
         int | None, "since when the data behind this cause could not be read, in ms since 1970; null: checked"
     ]
+    quiet_until_ms: Annotated[
+        int | None, "until when a watch sends no message, as a new group may be in its first cycles; null: no wait"
+    ]
 
 
 def cause(
@@ -129,6 +132,7 @@ def cause(
         "extent_text": extent_text,
         "muted_until_ms": None,
         "unchecked_since_ms": None,
+        "quiet_until_ms": None,
     }
 
 

@@ -21,14 +21,18 @@ _NOTED_AFTER_MS: Final = 120_000
 
 
 def quota_cause(evidence: Evidence, group: str, quota: ReachedQuota, effects: Iterable[str]) -> Cause:
-    """Return the cause for a throttled group. An undo is offered for a plan that only lowered this limit."""
+    """Return the cause for a throttled group. An undo is offered for a plan that only lowered this limit.
+    The cause began with the later of the quota and the backlog, and has no date unless both times are known."""
     from logctl.admin.quotas.quotas import subject_arguments
 
     detail, subject = f"{quota} is used up", subject_arguments(quota.subject)
     label = "remove the quota" if subject.keys() & {"user", "client"} else "remove the default quota"
     remedies = [change_remedy(label, "quota unset", limits=[_LIMIT], **subject)]
     change = last_quota_change(evidence.plans, quota.subject.entity(), _LIMIT)
+    since_ms = None
     if change and change.rate == quota.rate:
+        onset = evidence.onsets.get(group)
+        since_ms = max(change.at_ms, onset.at_ms) if onset else None
         detail = f"set by {change.record.by} {moment_text(change.at_ms, evidence.now_ms)}: {quota}"
         if change.is_alone and change.is_lowered and not change.record.undone_by:
             remedies = [undo_remedy("undo the quota", change.record.plan_id)]
@@ -43,6 +47,7 @@ def quota_cause(evidence: Evidence, group: str, quota: ReachedQuota, effects: It
         hint="raise the quota, or give the consumers a client id of their own",
         effects=effects,
         remedies=[*remedies, read_remedy("list the quotas", ["quota", "list"])],
+        since_ms=since_ms,
     )
 
 

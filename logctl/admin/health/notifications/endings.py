@@ -1,19 +1,31 @@
-"""Distinguishes a cause that has ended from a cause that a round could not see."""
+"""Distinguishes a cause that has ended from a cause that a round could not see.
+
+A group's lag has one rule. The problem ends when the group's oldest unread record has become young again through the
+consumer's own work, or when the group is gone. A record is young if the group's commit interval, its rhythm or its
+declared delay explains the record's age.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
+from typing import TYPE_CHECKING
 
+from logctl.admin.groups.commit_pattern import PATIENCE_S, recent_logs
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.evidence import GROUPS, Evidence
 from logctl.admin.health.causes.incidents import Incident
 from logctl.admin.health.causes.model import is_unchecked
 from logctl.admin.health.causes.recovery import measure_recovery
-from logctl.admin.health.notifications.problems import Problem
+from logctl.admin.health.notifications.problems import LAG_KINDS, Problem
+from logctl.admin.lag.resets import ends_with_reset
 from logctl.client.admin.groups import may_describe
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
+
+if TYPE_CHECKING:
+    from logctl.admin.groups.lag_figures import PartitionLag
+    from logctl.admin.lag.verdict import LagVerdict
 
 
 def gaps_of(evidence: Evidence) -> list[str]:
@@ -24,19 +36,42 @@ def gaps_of(evidence: Evidence) -> list[str]:
 
 
 def has_recovered(evidence: Evidence, gaps: Sequence[str], deleted: Collection[str], problem: Problem) -> bool | None:
-    """Return whether a cause that is not reported has ended, or None if the round could not check the cause.
+    """Return whether a cause that is not reported has ended, or None if the round gives no sign of an end.
     A gap that existed while the cause was reported does not hide that cause. `deleted`: groups."""
     cause = problem.cause
     if (group := _group_of(problem)) is not None:
-        if group not in evidence.checked_groups and group not in deleted:
+        if group in deleted:
+            return True
+        if group not in evidence.checked_groups:
             return None
-        evidence = evidence._replace(unread={})
-    elif cause["kind"] != "broker-down" and (
+        return _has_caught_up(evidence, group) if cause["kind"] in LAG_KINDS else True
+    if cause["kind"] != "broker-down" and (
         set(gaps) - set(problem.gaps) or (is_unchecked(cause) and _is_late(evidence))
     ):
         return None
     recovery = measure_recovery(evidence, Incident(cause["name"], cause, problem.seen_ms, gone_ms=problem.gone_ms))
     return None if recovery is None else recovery.is_complete
+
+
+def _has_caught_up(evidence: Evidence, group: str) -> bool | None:
+    """Return True if the consumer keeps up, False while only new records lack a verdict, and otherwise None."""
+    if group in evidence.reset_groups:
+        return None
+    partitions = (pair for backlog in evidence.backlogs if backlog.group == group for pair in backlog.partitions)
+    doubtful = [(entry, verdict) for entry, verdict in partitions if not _is_explained(verdict)]
+    if not doubtful:
+        return True
+    return False if all(_is_new(entry, verdict, evidence.now_ms) for entry, verdict in doubtful) else None
+
+
+def _is_explained(verdict: LagVerdict) -> bool:
+    """Return whether the partition is in time, or is no longer the consumer's work."""
+    is_in_time = verdict.word == "ok" and verdict.progress not in ("catching-up", "waiting")
+    return is_in_time or verdict.word == "unsubscribed"
+
+
+def _is_new(entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> bool:
+    return verdict.word in ("ok", None) and now_ms - (entry.oldest_ms or 0) < PATIENCE_S * 1000
 
 
 def deleted_groups(cluster: Cluster, evidence: Evidence, problems: Iterable[Problem], deadline: Deadline) -> set[str]:
@@ -50,6 +85,22 @@ def deleted_groups(cluster: Cluster, evidence: Evidence, problems: Iterable[Prob
     except LogctlError:
         return set()
     return {group for group in missing if rights.get(group)}
+
+
+def with_earlier_resets(
+    cluster: Cluster, evidence: Evidence, problems: Iterable[Problem], deadline: Deadline
+) -> Evidence:
+    """Add the resets of the groups whose problems only an earlier process saw. A reset may have left such a group
+    without lag, and then no round reads the group's commits."""
+    names = {_group_of(problem) for problem in problems if problem.is_restored and problem.cause["kind"] in LAG_KINDS}
+    idle = (lag.group for lag in evidence.described_groups if lag.group.name in names and not lag.total)
+    members = {group.name: frozenset(member.member_id for member in group.members) for group in idle}
+    try:
+        logs = recent_logs(cluster, members, deadline) if members else {}
+    except LogctlError:
+        return evidence
+    reset = {name for name, log in logs.items() if ends_with_reset(log)}
+    return evidence._replace(reset_groups=evidence.reset_groups | reset)
 
 
 def _group_of(problem: Problem) -> str | None:

@@ -16,7 +16,7 @@ from logctl.admin.health.causes.mutes import with_mutes
 from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.admin.health.causes.unreachable import unreachable_cause
 from logctl.admin.health.notifications.delivery import NotificationSender
-from logctl.admin.health.notifications.endings import deleted_groups, gaps_of, has_recovered
+from logctl.admin.health.notifications.endings import deleted_groups, gaps_of, has_recovered, with_earlier_resets
 from logctl.admin.health.notifications.messages import Notification, notification_of
 from logctl.admin.health.notifications.problems import WatchRound, problem_key
 from logctl.admin.health.notifications.receivers import NotificationReceiver, receivers_of
@@ -65,6 +65,7 @@ class HealthNotifier:
         self._verify_patterns(evidence)
         self._evidence = evidence
         problems = [problem for sender in self._senders for problem in sender.open_problems]
+        evidence = with_earlier_resets(self._session.cluster, evidence, problems, Deadline(_RIGHTS_S))
         gaps, deleted = (
             gaps_of(evidence),
             deleted_groups(self._session.cluster, evidence, problems, Deadline(_RIGHTS_S)),

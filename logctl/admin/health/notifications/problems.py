@@ -1,11 +1,12 @@
 """Decides what to announce. `advance` is a pure state machine over the rounds of a watch.
 
-    waiting   the cause was reported, but is new or muted
+    waiting   the cause was reported, but is new or muted, or its group may be in a first cycle
     open      the beginning was announced; only a worse state, or a further record to skip, is announced again
     ended     the end was announced; the problem is remembered for a while, to recognise flapping
 
-A problem ends once its cause has stayed away for a calm period in which every round could check it. Events wait in an
-outbox until they are delivered, and a problem's later event replaces its earlier event there.
+A problem ends once its cause has stayed away for a calm period in which every round showed signs of an end
+(`endings.py`). Events wait in an outbox until they are delivered, and a problem's later event replaces its earlier
+event there.
 """
 
 from __future__ import annotations
@@ -27,7 +28,9 @@ _CALM_ROUNDS: Final = 4
 _LONG_INTERVAL_MS: Final = 60_000
 _UNDELIVERED_END_MS: Final = 7 * 86_400_000
 _STANDING_KINDS: Final = ("group-stalled", "group-stopped", "group-window-full")
-_LAG_KINDS: Final = (*_STANDING_KINDS, "group-falling-behind")
+_LOSING: Final = "group-losing-records"
+LAG_KINDS: Final = (*_STANDING_KINDS, "group-falling-behind", _LOSING)
+"""The causes of a group's lag. Together they are one problem of that group."""
 _NEW_STALLS: Final = 2
 """A group that pauses by design stalls at another offset each time. After this many returns, that is flapping too."""
 _KEPT_SKIPS: Final = 50
@@ -37,7 +40,7 @@ Transition = Literal["began", "returned", "worsened", "identified", "ended"]
 
 class Problem(NamedTuple):
     """`cause` and `gaps`: of the last round that reported the cause. `gone_ms`: the start of the calm period.
-    `was_critical`, `was_standing` and `extent`: the worst that was announced.
+    `was_critical`, `was_standing`, `was_losing` and `extent`: the worst that was announced.
     `is_restored`: only an earlier process saw the cause. `record`: of the last announced stall.
     `skips`: the records whose skip was announced. `new_stalls`: the returns that counted as new problems.
     `title`: as last announced. The end repeats that title, because a repair can change the cause's own title."""
@@ -57,6 +60,7 @@ class Problem(NamedTuple):
     record: str = ""
     skips: Sequence[str] = ()
     new_stalls: int = 0
+    was_losing: bool = False
 
     @property
     def is_open(self) -> bool:
@@ -78,8 +82,8 @@ class WatchState(NamedTuple):
 
 
 class WatchRound(NamedTuple):
-    """`has_recovered` judges a problem whose cause is not reported, and returns None if the round could not check that
-    cause. `gaps`: the names of what the round could not read."""
+    """`has_recovered` judges a problem whose cause is not reported, and returns None if the round gives no sign of an
+    end. `gaps`: the names of what the round could not read."""
 
     now_ms: int
     interval_ms: int
@@ -90,7 +94,7 @@ class WatchRound(NamedTuple):
 
 def problem_key(cause: Cause) -> str:
     """Return the key of a cause's problem. A group in a crash loop is stalled, stopped and behind in turn."""
-    return f"lag of {cause['subject']}" if cause["kind"] in _LAG_KINDS else cause["name"]
+    return f"lag of {cause['subject']}" if cause["kind"] in LAG_KINDS else cause["name"]
 
 
 def stalled_record(cause: Cause) -> str:
@@ -105,12 +109,16 @@ def offers_skip(cause: Cause) -> bool:
 
 def advance(state: WatchState, health: WatchRound) -> WatchState:
     """Return the state after one more round, with that round's events in the outbox."""
-    known = {problem_key(problem.cause): problem for problem in state.problems}
-    causes = sorted(health.causes, key=is_unchecked, reverse=True)  # a present cause replaces a last known cause
-    reported = {problem_key(cause): cause for cause in causes if cause["severity"] != "info"}
-    suspected = {problem_key(cause) for cause in causes if cause["kind"] in _LAG_KINDS}
-    present = [_reported(known.pop(key, None), cause, health) for key, cause in reported.items()]
-    absent = [_absent(problem, health, is_suspected=key in suspected) for key, problem in known.items()]
+    reported: dict[str, list[Cause]] = {}
+    for cause in health.causes:
+        if cause["severity"] != "info":
+            reported.setdefault(problem_key(cause), []).append(cause)
+    known, twins = _by_key(state.problems)
+    present = [_reported(known.pop(key, None), causes, health) for key, causes in reported.items()]
+    absent = [_absent(problem, health) for problem in known.values()]
+    for twin in twins:
+        is_reported = problem_key(twin.cause) in reported
+        absent.append((twin._replace(gone_ms=None), None) if is_reported else _absent(twin, health))
     outages = [
         problem
         for problem in (*present, *(problem for problem, _ in absent))
@@ -137,10 +145,38 @@ def after_delivery(state: WatchState, events: Sequence[ProblemEvent]) -> WatchSt
 
 def after_restart(state: WatchState) -> WatchState:
     """Return the state for a new process. The time without a watch counts towards no calm period."""
-    return state._replace(problems=[problem._replace(gone_ms=None, is_restored=True) for problem in state.problems])
+    problems = [problem._replace(gone_ms=None, is_restored=True) for problem in state.problems]
+    return state._replace(problems=problems)
 
 
-def _reported(problem: Problem | None, cause: Cause, health: WatchRound) -> Problem:
+def _by_key(problems: Sequence[Problem]) -> tuple[dict[str, Problem], list[Problem]]:
+    """Return the problem of each key, and the further open problems of those keys. Release 0.7.0 announced a group's
+    lag and its loss of records apart, and each of those alerts needs its own end."""
+    known: dict[str, Problem] = {}
+    for problem in sorted(problems, key=lambda problem: not problem.is_open):
+        known.setdefault(problem_key(problem.cause), problem)
+    return known, [one for one in problems if one.is_open and one is not known[problem_key(one.cause)]]
+
+
+def _leading_cause(problem: Problem | None, causes: Sequence[Cause], now_ms: int) -> Cause:
+    """Return the cause that stands for a problem: the worst cause that is news, or else the worst cause."""
+
+    def rank(cause: Cause) -> tuple[bool, ...]:
+        is_news = False
+        if problem is not None and problem.is_open:
+            is_news = _follow_up(problem, _as_announced(problem._replace(cause=cause))) is not None
+        is_due = needs_attention(cause) and not _is_quiet(cause, now_ms)
+        return is_due, not is_unchecked(cause), is_news, cause["severity"] == "critical", cause["kind"] == _LOSING
+
+    return max(causes, key=rank)
+
+
+def _is_quiet(cause: Cause, now_ms: int) -> bool:
+    return now_ms < (cause.get("quiet_until_ms") or 0)
+
+
+def _reported(problem: Problem | None, causes: Sequence[Cause], health: WatchRound) -> Problem:
+    cause = _leading_cause(problem, causes, health.now_ms)
     new = Problem(cause, health.now_ms, health.gaps)
     if problem is None or not _is_remembered(problem, health.now_ms):
         return new
@@ -157,7 +193,9 @@ def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound)
         transition = _follow_up(problem, announced)
         return announced if transition else problem, transition
     is_confirmed = health.now_ms - problem.seen_ms >= CONFIRMATION_MS or health.interval_ms > _LONG_INTERVAL_MS
-    if not is_confirmed or any(_may_follow_from(outage, problem, health.now_ms) for outage in outages):
+    if not is_confirmed or _is_quiet(problem.cause, health.now_ms):
+        return problem, None
+    if any(_may_follow_from(outage, problem, health.now_ms) for outage in outages):
         return problem, None
     return announced._replace(announced_ms=health.now_ms), "returned" if announced.is_flapping else "began"
 
@@ -176,6 +214,7 @@ def _as_announced(problem: Problem) -> Problem:
         title=cause["title"],
         was_critical=problem.was_critical or cause["severity"] == "critical",
         was_standing=problem.was_standing or cause["kind"] in _STANDING_KINDS,
+        was_losing=problem.was_losing or cause["kind"] == _LOSING,
         extent=max(problem.extent, cause["extent"]),
         record=record or problem.record,
         skips=[*problem.skips, record][-_KEPT_SKIPS:] if has_new_skip else problem.skips,
@@ -188,7 +227,8 @@ def _follow_up(before: Problem, after: Problem) -> Transition | None:
         return "began"
     factor = 1 if after.cause["kind"] == "disk-filling" else 2  # a volume's extent already counts in steps of 5%
     has_spread = after.extent > before.extent and after.extent >= factor * before.extent
-    if has_spread or after.was_critical != before.was_critical or after.was_standing != before.was_standing:
+    is_worse = after.was_critical != before.was_critical or after.was_standing != before.was_standing
+    if has_spread or is_worse or after.was_losing != before.was_losing:
         return "worsened"
     return "identified" if after.skips != before.skips else None
 
@@ -202,13 +242,13 @@ def _may_follow_from(outage: Problem, problem: Problem, now_ms: int) -> bool:
     return now_ms - min(problem.seen_ms, outage.gone_ms or outage.seen_ms) < OUTAGE_MS
 
 
-def _absent(problem: Problem, health: WatchRound, *, is_suspected: bool) -> tuple[Problem, Transition | None]:
+def _absent(problem: Problem, health: WatchRound) -> tuple[Problem, Transition | None]:
     if problem.ended_ms is not None:
         return problem, None
     gone_ms = health.now_ms if problem.gone_ms is None else problem.gone_ms
     gone = problem._replace(gone_ms=gone_ms)
     has_recovered = health.has_recovered(gone) if problem.is_open else True
-    if has_recovered is None or (is_suspected and problem.is_open):
+    if has_recovered is None:
         return problem._replace(gone_ms=None), None
     if has_recovered and health.now_ms - gone_ms >= _calm_ms(problem, health.interval_ms):
         return gone._replace(cause={**problem.cause, "title": problem.title}, ended_ms=health.now_ms), "ended"

@@ -28,10 +28,10 @@ def past_times_ms(now_ms):
 
 
 def chosen_past(lag, log, columns, now_ms):
-    """Return the part of a whole past that logctl reads. `columns`: the ends of each partition at `past_times_ms`."""
+    """Return the part of a whole past that health reads. `columns`: the ends of each partition at `past_times_ms`."""
     ends = {place: dict(zip(spans.AGES_S, column, strict=True)) for place, column in columns.items()}
     short = _log_since(log, now_ms - spans.SHORT_S * 1000)
-    return spans.short_past(lag, short, ends, now_ms) or spans.past_of(lag, log, ends, now_ms)
+    return spans.short_past(lag, short, ends, now_ms, doubts_idle=True) or spans.past_of(lag, log, ends, now_ms)
 
 
 def _log_since(log, since_ms):

@@ -13,6 +13,7 @@ from support.lag_stories.player import Player
 from support.lag_stories.recording import FOLDER, Recording
 from support.ordinary_site.recorded import record as site
 from support.ordinary_site.simulated.application import GROUP
+from support.ordinary_site.simulated.on_call import Pager
 from support.ordinary_site.stories import HEALTHY, STORIES
 
 pytestmark = pytest.mark.slow
@@ -171,6 +172,28 @@ def test_health_lists_a_late_sick_group_however_little_of_the_log_is_read(name):
     said |= cut_statements(name) if name in TWINS else {}
     due_s = story_of(name).fault_s + FAULTS[name].within_s
     assert_none({when: one for when, one in said.items() if when[0] >= due_s and not one.causes})
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize("name", [name for name, viewer in VIEWS if viewer == "watcher"])
+def test_a_watch_announces_only_a_sick_application_and_no_end(name, restarts):
+    story, pager, said = story_of(name), Pager(), statements(name, "watcher")
+    restart_s = story.duration_s * 2 // 3 if restarts else math.inf
+    for at_s in (at_s for at_s in said if at_s < restart_s):
+        pager.add(at_s, said[at_s], story.sample_s)
+    if restarts:
+        pager.restart()
+        for at_s, statement in story.player.watch(range(restart_s, story.duration_s, story.sample_s)).items():
+            pager.add(at_s, statement, story.sample_s)
+    assert [message for message in pager.messages if message[0] < story.fault_s or message[1] == "ended"] == []
+    if name in APPLICATIONS and name in FAULTS and FAULTS[name].title:
+        assert pager.messages
+
+
+@pytest.mark.parametrize("name", [name for name, viewer in VIEWS if viewer == "watcher"])
+def test_a_watcher_does_not_warn_of_a_group_that_a_command_calls_ok(name):
+    player, warned = story_of(name).player, [pair for pair in statements(name, "watcher").items() if pair[1].warnings]
+    assert_none({at_s: one for at_s, one in warned[::3] if word(player.command(at_s)) == "ok"})
 
 
 def test_the_skip_of_a_crash_loop_removes_members_also_between_two_runs():

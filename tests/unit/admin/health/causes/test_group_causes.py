@@ -35,6 +35,7 @@ from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.lag.alerts import worst_first
+from logctl.admin.lag.model import JudgedGroup
 from logctl.client.admin.group_kinds import NOWHERE, Group
 from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 from logctl.common.errors import DeadlineExceeded
@@ -371,6 +372,14 @@ def test_a_stopped_group_counts_also_its_recent_backlogs():
     assert len(cause["effects"]) == 2
 
 
+def test_a_loss_is_not_called_healthy_in_a_pipe_and_its_remedy_extends_the_retention():
+    found = causes(
+        backlogs=[backlog("expired", start=5100)], retention={"orders": RetentionRules(retention_ms=HOUR_MS)}
+    )
+    assert re.match(r"cluster .* needs attention: ", health_lines(found)[0])
+    assert [remedy["change"] for remedy in found[0]["remedies"]] == ["group reset", "config set"]
+
+
 def test_the_text_counts_problems_leads_with_losses_and_does_not_repeat_itself():
     groups = [backlog("stalled", name=f"app{n}", still_s=300) for n in range(3)] + [
         backlog("stopped", member=None, start=5100)
@@ -388,6 +397,6 @@ def test_a_late_group_has_an_age_and_gets_more_consumers_only_if_they_would_read
     [(entry, verdict)] = backlog("behind", rates=(4.0, 4.0), age_ms=45_000).partitions
     rows = [entry._replace(partition=number) for number in range(partitions)]
     group = Group(*[None] * len(Group._fields))._replace(name="fraud", members=(MEMBER,))
-    [cause] = causes(backlogs=backlogs_of([(GroupLag(group, rows), verdict, [verdict] * partitions, None, None)]))
+    [cause] = causes(backlogs=backlogs_of([JudgedGroup(GroupLag(group, rows), verdict, [verdict] * partitions)]))
     assert cause["detail"].endswith("unread, the oldest 45 s old")
     assert cause["hint"].startswith(advice)

@@ -91,6 +91,17 @@ def test_a_quota_is_undone_only_if_its_plan_did_nothing_but_lower_it(before, aft
     assert (cause["detail"].startswith("set by maria@laptop at "), commands(cause)[0]) == (has_author, command)
 
 
+@pytest.mark.parametrize(("onset_age_ms", "age_ms"), [(900_000, 600_000), (60_000, 60_000)])
+def test_a_quota_holds_a_group_back_no_earlier_than_it_was_set(onset_age_ms, age_ms):
+    slow, onsets = (
+        backlog("falling-behind")._replace(quota=ReachedQuota(APP, 4096.0)),
+        {"fraud": Onset(NOW_MS - onset_age_ms)},
+    )
+    plan = journalled("quota set", "quota", str(APP), {READS: None}, {READS: 4096})
+    assert causes(backlogs=[slow], plans=[plan], onsets=onsets)[0]["since_ms"] == NOW_MS - age_ms
+    assert causes(backlogs=[slow], onsets=onsets)[0]["since_ms"] is None
+
+
 @pytest.mark.parametrize(("former_bytes", "origins"), [(None, ["by maria@laptop"]), ("1", [])])
 def test_a_colleagues_short_retention_is_never_restored_to_a_lower_limit(former_bytes, origins):
     before, after = {AGE: None, "retention.bytes": former_bytes}, {AGE: "60000", "retention.bytes": "9000"}

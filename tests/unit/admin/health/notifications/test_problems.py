@@ -28,6 +28,7 @@ DOWN = cause("broker-down", "warning", "broker 2", "Broker 2 is down", "")
 STALLED = cause("group-stalled", "warning", "group fraud", "Group fraud is stalled", "")
 SLOW = cause("group-falling-behind", "warning", "group fraud", "Group fraud keeps rebalancing", "")
 STOPPED = cause("group-stopped", "warning", "group fraud", "Group fraud has no members", "")
+LOSING = cause("group-losing-records", "warning", "group fraud", "Group fraud may lose unread records", "")
 DAMAGED = cause("other", "warning", "topic orders", "A log has damaged records", "")
 CRITICAL, MUTED = {"severity": "critical"}, {"muted_until_ms": 1}
 
@@ -75,8 +76,33 @@ def stalled_at(offset, *, has_skip=False):
 @pytest.mark.parametrize(("first", "sent"), [(STALLED, ["began"]), (SLOW, ["began", "worsened"])])
 def test_a_group_is_one_problem_whatever_keeps_it_from_reading(first, sent):
     watch, phases = Watch(), (first, SLOW, STOPPED, SLOW | {"severity": "info"}, STALLED, SLOW)
-    assert [message for phase in phases for message in watch(9, phase)] == sent
+    assert [message for phase in phases for message in watch(9, phase, recovered=None)] == sent
     assert watch(5) == ["ended"]
+
+
+def test_a_threat_of_loss_worsens_the_problem_of_its_group_and_hides_no_skip():
+    watch = Watch()
+    assert watch(9, SLOW) + watch(9, LOSING) + watch(9, LOSING, stalled_at(12)) == ["began", "worsened", "worsened"]
+    assert watch(9, LOSING, stalled_at(12, has_skip=True)) + watch(9) == ["identified", "ended"]
+
+
+def test_the_two_alerts_that_an_earlier_release_opened_for_one_group_both_end():
+    watch = Watch()
+    stored = [
+        Problem({name: value for name, value in one.items() if name != "quiet_until_ms"}, 1, announced_ms=alert_ms)
+        for one, alert_ms in ((SLOW, 11), (LOSING, 22))
+    ]
+    watch.state = after_restart(WatchState([problem._replace(extent=1) for problem in stored]))
+    assert watch(20, SLOW) + watch(20, recovered=None) + watch(4) == []
+    ends = advance(watch.state, WatchRound(watch.now_ms + FLAPPING_MS, 30_000, [], lambda _: True)).outbox
+    assert [(event.transition, event.announced_ms) for event in ends] == [("ended", 11), ("ended", 22)]
+
+
+def test_a_young_group_is_announced_when_overdue_or_about_to_lose_records():
+    young = STALLED | {"quiet_until_ms": NOW_MS + 600_000}
+    watch = Watch()
+    assert (watch(19, young), watch(1, young)) == ([], ["began"])
+    assert Watch()(2, young, LOSING) == ["began"]
 
 
 def test_each_record_to_skip_is_announced_once():
@@ -179,7 +205,11 @@ SEEN = {"checked_groups": frozenset({"fraud"})}
     [
         (STALLED, SEEN, True),
         (STALLED, SEEN | {"unread": {GROUPS: DeadlineExceeded("another group")}}, True),
-        (STALLED, SEEN | {"backlogs": [backlog(None, is_pending=True)]}, False),
+        (STALLED, SEEN | {"backlogs": [backlog(None, is_pending=True, age_ms=20_000)]}, False),
+        (STALLED, SEEN | {"backlogs": [backlog(None, is_pending=True)]}, None),
+        (SLOW, SEEN | {"backlogs": [backlog("ok", rates=(9.0, 4.0), progress="catching-up")]}, None),
+        (STALLED, SEEN | {"backlogs": [backlog("ok", progress="delayed")]}, True),
+        (STALLED, SEEN | {"reset_groups": {"fraud"}}, None),
         (STALLED, {"unread": {GROUPS: AccessDenied("no")}}, None),
         (STALLED, {"unread": {GROUPS: DeadlineExceeded("late")}}, None),
         (DAMAGED, {}, True),
@@ -193,7 +223,7 @@ def test_a_cause_that_cannot_be_checked_has_not_ended(gone, fields, recovered):
     gaps, problem = endings.gaps_of(evidence), Problem(gone, 1, gone_ms=1)
     judge = partial(endings.has_recovered, evidence, gaps, ())
     assert judge(problem) is recovered
-    assert gone is STALLED or judge(problem._replace(gaps=gaps))
+    assert gone in (STALLED, SLOW) or judge(problem._replace(gaps=gaps))
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,98 @@
+"""The messages of a watch over whole stories, and the agreement of a watcher with a command."""
+
+from __future__ import annotations
+
+import copy
+
+import pytest
+from support.ordinary_site.simulated import on_call as stories
+from support.ordinary_site.simulated.on_call import CURED, NEVER_CURED, YOUNG, on_call
+from support.ordinary_site.simulated.watcher import Watcher
+
+pytestmark = pytest.mark.slow
+SEEDS = range(4)
+
+
+def messages(play, seed, restart_s=None):
+    *_, (_, _, pager) = on_call(play, seed, restart_s=restart_s)
+    return pager.messages
+
+
+def command_beside(watcher):
+    """Return what a command says that starts now, without advancing the watcher's story."""
+    twin = copy.copy(watcher)
+    twin.app, twin._events = copy.deepcopy(watcher.app), iter(())
+    return twin.single_run()
+
+
+@pytest.mark.parametrize("restart_s", [None, 250])
+@pytest.mark.parametrize("play", YOUNG)
+def test_a_young_group_with_a_long_cycle_pages_no_one(play, restart_s):
+    assert [message for seed in SEEDS for message in messages(play, seed, restart_s)] == []
+
+
+@pytest.mark.parametrize("restart_s", [None, 500, 800])
+@pytest.mark.parametrize("play", NEVER_CURED)
+def test_a_group_that_stays_sick_is_one_problem_without_an_end(play, restart_s):
+    for seed in SEEDS:
+        sent = messages(play, seed, restart_s)
+        assert [kind for _, kind, _ in sent if kind not in ("worsened", "identified")] == ["began"], (seed, sent)
+
+
+@pytest.mark.parametrize("restart_s", [None, 520])
+@pytest.mark.parametrize("play", CURED)
+def test_a_cured_group_gets_its_end(play, restart_s):
+    for seed in SEEDS:
+        sent = messages(play, seed, restart_s)
+        assert [kind for _, kind, _ in sent if kind != "identified"] == ["began", "ended"], (seed, sent)
+        assert sent[-1][0] < 1050
+
+
+@pytest.mark.parametrize("play", [*YOUNG, *NEVER_CURED, *CURED])
+def test_a_watcher_does_not_contradict_a_command(play):
+    """Either may lack a verdict. A watcher's samples are further apart, so a slow trend may show two minutes later."""
+    wrong, missed = [], 0
+    for watcher, statement, _ in on_call(play, 0):
+        command = command_beside(watcher)
+        missed = missed + 1 if command.warnings and statement.judged.verdict.word == "ok" else 0
+        is_missed = missed > (4 if command.judged.verdict.word == "falling-behind" else 0)
+        if is_missed or (statement.warnings and command.judged.verdict.word == "ok"):
+            wrong.append((watcher.app.now_s, statement.warnings, command.warnings))
+    assert wrong == []
+
+
+def test_a_skip_is_no_habit():
+    for play in (stories.skips_do_not_help, stories.skips_do_not_help_on_a_quiet_topic):
+        said = [(one, command_beside(watcher)) for watcher, one, _ in on_call(play, 0)]
+        assert "delayed" not in {one.judged.verdict.progress for pair in said for one in pair}
+        assert [bool(one.warnings) for one in said[-1]] == [True, True]
+
+
+def test_a_watcher_names_the_record_of_a_crash_loop_that_its_samples_miss():
+    said = [one for _, one, _ in on_call(stories.crashes_between_samples, 0, 600) if one.warnings]
+    assert {title for one in said for title in one.warnings} == {"Group app is stalled and keeps restarting"}
+    assert said[-1].offers_skip
+
+
+def test_the_record_of_a_lone_paused_partition_is_not_blamed():
+    assert not any(one.offers_skip for _, one, _ in on_call(stories.skips_do_not_help_on_a_quiet_topic, 0))
+
+
+def test_a_consumer_that_keeps_up_with_old_events_is_not_late():
+    def old_events(app):
+        app.event_age_s, app.interval_s, app.rate = 6 * 3600, 5, 0.5
+        app.start(1)
+        yield 1
+
+    watcher, titles = Watcher(old_events, 0), set()
+    for _ in range(60):
+        watcher.play(13)
+        titles |= {cause["title"] for cause in watcher.single_run().causes if watcher.app.now_s > 60}
+    assert titles == set()
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_one_run_finds_a_dead_consumer_of_old_events(seed):
+    watcher = Watcher(stories.dies_with_old_event_times, seed)
+    watcher.play(600)
+    assert watcher.single_run().warnings == ["Group app has no members"]
