@@ -23,7 +23,7 @@ def verdict_families(
     lost = family("logctl_consumergroup_lost_records")
     uncommitted: Counter[tuple[str, str]] = Counter()
     deleted: Counter[tuple[str, str]] = Counter()
-    for lag, verdict, partitions, quota, _ in groups:
+    for lag, verdict, partitions, quota, *_ in groups:
         name = lag.group.name
         if verdict.word:
             verdicts.add(1, name, verdict.word)
