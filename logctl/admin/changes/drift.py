@@ -50,3 +50,5 @@ class Difference(NamedTuple):
     """--revert-drift names the resource."""
     needs_delete: bool = False
     """The field was added, and only --delete removes the field."""
+    is_unlisted: bool = False
+    """The field was added to a declaration without a list of fields, so not even --delete removes the field."""

@@ -63,6 +63,8 @@ class Applied(NamedTuple):
     `state/unmerged.py` explains this field and the next two."""
     unmerged_by: str = ""
     unmerged_versions: Sequence[str] = ()
+    has_all_fields: bool = False
+    """`values` has had every setting since the first apply, which release 0.7.0 did not ensure."""
 
     def claims(self) -> list[Claim]:
         """Return the claims, first that of `owner`."""
@@ -88,6 +90,7 @@ _VALUES: Final = mapping_of(text, nullable(text))
 _SHAPE: Final = object_of(
     {"name": text, "values": _VALUES},
     is_complete=FLAG,
+    has_all_fields=FLAG,
     unconfirmed=_VALUES,
     declared=list_of(text),
     dropped=list_of(text),

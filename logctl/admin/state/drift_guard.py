@@ -74,7 +74,8 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     ]
     edits = map(edit_row, files.edits if reverted else ())
     consequences = (*warnings, *edits, *map(kept_warning, kept), *files.consequences)
-    return plan._replace(state_files=files._replace(drift=drift, consequences=consequences, unprompted_refusal=refused))
+    files = files._replace(drift=drift, consequences=consequences)
+    return plan._replace(state_files=files._replace(unprompted_refusal=files.unprompted_refusal or refused))
 
 
 def _harm(drift: Difference, at_risk: Collection[str]) -> str:

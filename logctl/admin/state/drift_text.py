@@ -57,13 +57,20 @@ def reverted_warning(drift: Difference, harm: str, *, is_refused: bool) -> Conse
 
 def kept_warning(drift: Difference) -> Consequence:
     message = f"drift is kept: {drift_sentence(drift)}"
-    if drift.is_edited:
+    is_dropped = drift.resource.kind == "topic" and not drift.where and drift.field != EXISTENCE
+    if is_dropped:
+        message += f", so {drift.resource} is not removed"
+    elif drift.is_edited:
         message += ", and the file's edit is not applied"
     option = f"--revert-drift {quote(applied_name(drift.resource))}"
     if _is_password(drift):
         advice = f"to set the declared password, add {option}"
     elif _has_added_partitions(drift):
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
+    elif is_dropped:
+        advice = f"to remove it all the same, add {option}"
+    elif drift.is_unlisted:
+        advice = f"to adopt it, {_adoption(drift)}"
     elif drift.needs_delete:
         advice = f"to adopt it, {_adoption(drift)}; to revert it, add --delete {option}"
     else:

@@ -18,6 +18,7 @@ from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.restoring.unfinished import topics_with_interim_settings
+from logctl.admin.state.commits import read_commits
 from logctl.admin.state.compared import Compared, declaring_drift
 from logctl.admin.state.drift_guard import read_last_applied
 from logctl.admin.state.drift_text import with_chosen_reverts
@@ -116,7 +117,7 @@ class ApplyFiles(NamedTuple):
             last = read_last_applied(session, self.on_drift, prunes=self.prune or bool(self.taken_over))
         if last:
             locations = FileLocations(self.paths, declared.files, self.parameters)
-            last = last._replace(checkout=read_checkout(locations))
+            last = last._replace(checkout=read_checkout(locations), commits=read_commits(locations, last.entries))
             ownership = Ownership(declared, last.entries, locations, self.taken_over)
             asked = declared.removals._replace(overrules_others=self.on_drift == OnDrift.REVERT)
             declared = declared._replace(removals=ownership.removals(asked))

@@ -130,7 +130,8 @@ class _Lint:
             if objection:
                 self.add(
                     "broken-rule",
-                    f"{where}: topic {topic['name']} {objection}: {condition.message} ({condition.where})",
+                    f"{where}: topic {topic['name']} {objection}: {condition.message} ({condition.where}); "
+                    "`when` in that rule can exempt a topic",
                 )
             elif missing:
                 undecided.setdefault(", ".join(missing), []).append(topic["name"])

@@ -62,6 +62,11 @@ class FileLocations:
         """Return the claim of an owner's declaration in one of the files."""
         return self._by_file.get(file, Claim(""))._replace(owner=owner)
 
+    def folder_name(self, folder: Path) -> tuple[str, str, str]:
+        """Return what identifies a folder of a repository, with the command's parameters, in every checkout."""
+        tree, root = _tree_of(folder)
+        return tree, folder.relative_to(root).as_posix(), self._parameters
+
     def local_file(self, claim: Claim) -> Path | None:
         """Return where the claim's file would be here; None for a file of another tree or with other parameters."""
         is_in_tree = claim.tree in self._roots and claim.parameters == self._parameters

@@ -32,7 +32,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.quotas import quotas
 from logctl.admin.state.access_plans import declared_rules, needs_new_password, plan_acls, plan_quotas, plan_users
 from logctl.admin.state.compared import Compared, compared_resources, declaring_drift, undeclared_resources
-from logctl.admin.state.drift_text import unused_reverts, with_chosen_reverts
+from logctl.admin.state.drift_text import kept_warning, unused_reverts, with_chosen_reverts
 from logctl.admin.state.entries import DeclaredUser
 from logctl.admin.state.files import SECTIONS, Declared, resource_of
 from logctl.admin.state.foreign_topics import skipped_user_losses
@@ -46,7 +46,7 @@ from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
 from logctl.client.admin.configs import OF_A_MOVE
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 _MATCHES: Final = "the cluster already matches the state files"
 _OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
@@ -134,10 +134,14 @@ class ApplyState(NamedTuple):
             state = self._keeping(kept, resources)
             parts = state._parts(snapshot)
             plan = state._merged(parts, snapshot)
-            note = "the cluster differs from the state files only by drift, which is kept"
-            plan = plan._replace(notes=tuple(note if text == _MATCHES else text for text in plan.notes))
         else:
             plan = self._merged(parts, snapshot)
+        unlisted = []
+        if not keeps and comparison.has_unlisted_drift():
+            unlisted = [difference for difference in comparison.drift(with_added=True) if difference.is_unlisted]
+        if kept or unlisted:
+            note = "the cluster differs from the state files only by drift, which is kept"
+            plan = plan._replace(notes=tuple(note if text == _MATCHES else text for text in plan.notes))
         values = comparison.new_entries({(difference.resource, difference.field) for difference in kept})
         entries, forgotten = self._record(self.last_applied, self.ownership, values, parts, snapshot)
         files, edits = plan.state_files or StateFiles(), tuple(comparison.edits())
@@ -149,8 +153,14 @@ class ApplyState(NamedTuple):
             drift=drift,
             edits=edits,
             declared={resource_of(item.kind, str(item.wanted)) for item in self.declared.items},
-            consequences=(*self._first_apply(edits, self.last_applied), *files.consequences),
+            consequences=(
+                *self._first_apply(edits, self.last_applied),
+                *map(kept_warning, unlisted),
+                *files.consequences,
+            ),
         )
+        if plan.steps and self.last_applied.commits.missing:
+            files = self._of_outdated_checkout(files, self.last_applied)
         return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
 
     def _compared(self, parts: Sequence[KindPlan], snapshot: Snapshot) -> list[Compared]:
@@ -193,7 +203,26 @@ class ApplyState(NamedTuple):
             if entry != old or (is_own and (entry.unconfirmed or entry.name in last.unshared)):
                 entries.append(entry._replace(at=""))
         forgotten = (removed | gone) & last.entries.keys()
-        return [entry for entry in entries if entry.name not in gone], sorted(forgotten)
+        entries = [entry for entry in entries if entry.name not in gone]
+        if (entries or forgotten) and not last.checkout.differs:
+            entries += last.commits.records
+        return entries, sorted(forgotten)
+
+    def _of_outdated_checkout(self, files: StateFiles, last: LastApplied) -> StateFiles:
+        """Add the warning about a checkout that lacks the last applied commit. -y does not confirm such a plan if the
+        files were edited, or if the operator wants to protect the changes of others."""
+        message = (
+            f"these files are older than commit {last.commits.missing[:12]}, which was applied last, so the plan may "
+            "take back merged changes"
+        )
+        advice = "update the checkout with `git pull`; --on-drift revert applies the old files as they are"
+        protects = self.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
+        is_refused = protects or (self.on_drift is None and last.checkout.differs)
+        outdated = warning("outdated-checkout", message, advice)._replace(urgency=Urgency.FIRST)
+        return files._replace(
+            consequences=(outdated, *files.consequences),
+            unprompted_refusal=Declined(f"nothing was changed, because {message}", advice) if is_refused else None,
+        )
 
     def _keeping(self, drift: Sequence[Difference], resources: Sequence[Compared]) -> ApplyState:
         """Return the operation for files that declare the drift."""

@@ -29,6 +29,7 @@ from logctl.admin.journal.applied import Applied, Values, applied_name
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
+from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.unmerged import Checkout
@@ -43,6 +44,7 @@ class LastApplied(NamedTuple):
     unshared: Collection[str] = ()
     """The entries that only this machine has, although the cluster is shared."""
     checkout: Checkout = Checkout()
+    commits: Commits = Commits()
 
 
 class Comparison:
@@ -63,13 +65,17 @@ class Comparison:
 
     def drift(self, *, with_added: bool = False) -> Iterator[Difference]:
         """Yield the drift that the apply would revert, with the authors that the journal has. `with_added`: also the
-        fields that were added to a complete declaration, and that the apply leaves."""
+        fields that were added, and that the apply leaves."""
         for compared in self._resources:
             for difference in self._drift.get(compared.resource, {}).values():
                 stays = self._stays(compared, difference)
-                if stays and not (with_added and compared.is_complete):
+                if stays and not (with_added and self._knows_all_fields(compared)):
                     continue
-                difference = difference._replace(is_edited=self._is_edited(compared, difference), needs_delete=stays)
+                difference = difference._replace(
+                    is_edited=self._is_edited(compared, difference),
+                    needs_delete=stays,
+                    is_unlisted=stays and not compared.is_complete,
+                )
                 is_unmerged = self._is_unmerged(compared, difference)
                 difference = _with_author(difference, self._author(difference), may_be_apply=is_unmerged)
                 if compared.entry:
@@ -90,6 +96,20 @@ class Comparison:
             for edit in [edits[EXISTENCE]] if EXISTENCE in edits else edits.values():
                 if not self._stays(compared, edit):
                     yield compared.shown(edit)
+
+    def has_unlisted_drift(self) -> bool:
+        """Whether a field was added to a resource whose declaration lists no fields."""
+        unlisting = (compared for compared in self._resources if not compared.is_complete)
+        return any(
+            self._stays(compared, difference) and self._knows_all_fields(compared)
+            for compared in unlisting
+            for difference in self._drift.get(compared.resource, {}).values()
+        )
+
+    def _knows_all_fields(self, compared: Compared) -> bool:
+        """Whether a field that the record lacks was added. Release 0.7.0 recorded only the listed fields."""
+        entry = self._entry(compared)
+        return compared.is_complete or (compared.resource.kind == "topic" and bool(entry and entry.has_all_fields))
 
     def _stays(self, compared: Compared, difference: Difference) -> bool:
         """Whether the apply leaves the present value alone, even where drift is reverted."""
@@ -179,6 +199,7 @@ class Comparison:
                 new = old._replace(
                     values=values,
                     is_complete=compared.is_complete,
+                    has_all_fields=old.has_all_fields or old.is_complete or compared.is_complete or not old.owner,
                     unconfirmed=unconfirmed,
                     declared=sorted(compared.declared),
                     dropped=sorted(field for field in undeclared if field in earlier),

@@ -29,7 +29,7 @@ from logctl.admin.team.field_values import SET
 from logctl.common.system.folders import NoHome, state_home
 
 _DEFAULT_BRANCHES: Final = tuple(f"refs/remotes/origin/{name}" for name in ("HEAD", "main", "master"))
-_OBJECT_ID: Final = re.compile(r"[0-9a-f]{40,64}")
+OBJECT_ID: Final = re.compile(r"[0-9a-f]{40,64}")
 _STATE_FILE: Final = re.compile(r".+\.(ya?ml|json)", re.IGNORECASE)
 _LINK_MODE: Final = "120000"
 _PATIENCE_S: Final = 10.0
@@ -98,7 +98,7 @@ def read_checkout(locations: FileLocations) -> Checkout:
     branches: dict[Path, str] = {}
     versions: tuple[str, ...] = ()
     for folder in locations.repository_folders:
-        if commit := _default_commit(folder):
+        if commit := default_commit(folder):
             branches[folder] = commit
             versions = versions or _differing_versions(folder, commit, locations)
     return Checkout(_operator(), versions, cache(partial(_was_merged, branches)))
@@ -111,8 +111,8 @@ def _operator() -> str:
     return digest([author_name()])
 
 
-def _default_commit(folder: Path) -> str:
-    lines = _git(folder, "for-each-ref", "--format=%(refname) %(objectname)", *_DEFAULT_BRANCHES) or ""
+def default_commit(folder: Path) -> str:
+    lines = git_output(folder, "for-each-ref", "--format=%(refname) %(objectname)", *_DEFAULT_BRANCHES) or ""
     commits = dict(line.split() for line in lines.splitlines())
     return next((commits[name] for name in _DEFAULT_BRANCHES if name in commits), "")
 
@@ -120,13 +120,13 @@ def _default_commit(folder: Path) -> str:
 def _differing_versions(folder: Path, commit: str, locations: FileLocations) -> tuple[str, ...]:
     """Return `Checkout.versions` for one folder. A checkout that is only behind the default branch does not differ."""
     names = sorted(locations.folders[folder])
-    if (hashes := _git(folder, "hash-object", "--", *names)) is None:
+    if (hashes := git_output(folder, "hash-object", "--", *names)) is None:
         return ()
     contents = dict(zip(names, hashes.split(), strict=True))
     differences = partial(_differences, folder, contents, is_whole=locations.reads_whole(folder))
     if not (differing := differences(commit)):
         return ()
-    base = (_git(folder, "merge-base", "HEAD", commit) or commit).strip()
+    base = (git_output(folder, "merge-base", "HEAD", commit) or commit).strip()
     if base != commit and not (differing := differences(base)):
         return ()
     return commit, *(contents[name] for name in differing[:_VERSIONS_MAX] if name in contents)
@@ -134,7 +134,7 @@ def _differing_versions(folder: Path, commit: str, locations: FileLocations) -> 
 
 def _differences(folder: Path, contents: Mapping[str, str], commit: str, *, is_whole: bool) -> list[str]:
     """Return the names of the files that were changed, added or deleted since a commit. Links are not compared."""
-    if (listing := _git(folder, "ls-tree", "-z", commit)) is None:
+    if (listing := git_output(folder, "ls-tree", "-z", commit)) is None:
         return []
     committed: dict[str, str | None] = {}
     for line in filter(None, listing.split("\0")):
@@ -147,19 +147,19 @@ def _differences(folder: Path, contents: Mapping[str, str], commit: str, *, is_w
 
 def _was_merged(branches: Mapping[Path, str], versions: Sequence[str]) -> bool:
     """Return whether the default branch has had all these contents since the mark. The ids may be forged."""
-    if not 1 < len(versions) <= _VERSIONS_MAX + 1 or not all(map(_OBJECT_ID.fullmatch, versions)):
+    if not 1 < len(versions) <= _VERSIONS_MAX + 1 or not all(map(OBJECT_ID.fullmatch, versions)):
         return False
     since, *contents = versions
 
     def has_gained(folder: Path, commit: str, content: str) -> bool:
         options = ("--format=", "--raw", "--no-abbrev", "--no-renames", f"--find-object={content}")
-        changes = _git(folder, "log", *options, f"{since}..{commit}", "--") or ""
+        changes = git_output(folder, "log", *options, f"{since}..{commit}", "--") or ""
         return any(line.split()[3:4] == [content] for line in changes.splitlines())
 
     return any(all(has_gained(*branch, content) for content in contents) for branch in branches.items())
 
 
-def _git(folder: Path, *words: str) -> str | None:
+def git_output(folder: Path, *words: str) -> str | None:
     """Return the output of git, or None if git is missing or fails."""
     with suppress(OSError, subprocess.SubprocessError):
         command = ["git", "-C", str(folder), *words]

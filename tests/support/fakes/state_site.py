@@ -7,6 +7,7 @@ from unit.admin.state.test_state_plans import seen
 
 from logctl.admin.acls.rules import Rule
 from logctl.admin.journal.applied import applied_from
+from logctl.admin.state.commits import read_commits
 from logctl.admin.state.files import load_state
 from logctl.admin.state.locations import FileLocations
 from logctl.admin.state.owners import Ownership
@@ -22,7 +23,8 @@ def planned(
     locations = FileLocations(paths, declared.files, parameters or {})
     ownership, last = Ownership(declared, entries, locations, take_over), LastApplied(entries)
     if operator:
-        last = last._replace(checkout=read_checkout(locations)._replace(operator=operator))
+        checkout = read_checkout(locations)._replace(operator=operator)
+        last = last._replace(checkout=checkout, commits=read_commits(locations, entries))
     declared = declared._replace(removals=ownership.removals(declared.removals))
     return ApplyState(declared, last_applied=last, ownership=ownership, **options).plan(snapshot)
 

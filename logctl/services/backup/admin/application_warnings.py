@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from logctl.admin.changes.operation import Step
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
+from logctl.client.names import RULES_TOPIC
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.backup.admin.saved_records import saved_batches, saved_records
 from logctl.services.backup.model.points import SavedTopic, extents_of
@@ -39,6 +40,11 @@ def service_topic_warning(name: str, reason: str) -> str:
     """Return why a restore leaves out a topic with a service's state."""
     if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX):
         return f"topic {name} is left out, because SQL queries start without state after a restore"
+    if name == RULES_TOPIC:
+        return (
+            "the team's journal and rules are not restored; on a new cluster, run `logctl audit share --rules FILE`, "
+            "and adopt hotfixes in the state files before a job runs"
+        )
     return f"topic {name} is restored only with --topic {name}: {reason}"
 
 

@@ -106,3 +106,19 @@ def test_without_git_nothing_is_marked(site, monkeypatch):
     monkeypatch.setenv("PATH", "")
     site.run("ada", HOTFIXES["setting"])
     assert site.run("job", MAIN).steps
+
+
+@pytest.mark.parametrize(
+    ("is_edited", "on_drift", "is_refused"),
+    [(True, None, True), (True, "revert", False), (False, "keep", True), (False, None, False)],
+)
+def test_an_outdated_checkout_does_not_take_back_merged_changes_unasked(site, is_edited, on_drift, is_refused):
+    site.merge({"topics": {"a": LONG}, "readers": ["web"]})
+    assert not site.run("job").unprompted_refusal
+    site.git("reset", "-q", "--hard", "HEAD~")
+    site.git("update-ref", "refs/remotes/origin/main", "HEAD")
+    if is_edited:
+        site.edit({**MAIN, "readers": ["web", "mail", "new"]})
+    plan = site.plan(site.root / "kafka", operator="ada", on_drift=on_drift)
+    assert plan.state_files.consequences[0].kind == "outdated-checkout"
+    assert bool(plan.unprompted_refusal) == is_refused

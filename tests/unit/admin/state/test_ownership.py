@@ -215,7 +215,10 @@ def test_a_topic_that_is_created_again_by_hand_is_not_pruned(site):
 def test_a_hotfix_of_a_setting_that_no_file_named_is_drift(site):
     site.apply(write(A, "shop", ["t"]))
     site.topics["t"][RETENTION] = "60"
-    assert not site.apply(A).state_files.drift
+    for choice in ("keep", "refuse", None):
+        plan = site.apply(A, on_drift=choice)
+        assert ("already matches" in said(plan), plan.steps) == (False, ())
+        assert plan.state_files.drift or [entry.kind for entry in plan.state_files.consequences] == ["drift-kept"]
     site.apply(write(A, "shop", {"t": {RETENTION: "10"}}), deletes=True)
     assert site.topics == {"t": {RETENTION: "60"}}
 
