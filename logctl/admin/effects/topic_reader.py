@@ -12,7 +12,6 @@ from logctl.admin.changes.topic_transition import OTHER_TOPICS, TopicState
 from logctl.admin.configs.inheritance import OTHER_UNITS, TOPIC_SETTINGS, BrokerDefaults, broker_defaults, inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.journal.team_topics import TEAM_TOPICS
-from logctl.admin.nodes.listening import has_listening_server
 from logctl.client.admin.configs import Entity, describe_each, settings_from, topic_configs
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
@@ -79,6 +78,8 @@ class TopicReader:
     @cached_property
     def is_answering(self) -> bool:
         """Whether a broker answers. The files of machines can be changed while the cluster is down."""
+        from logctl.admin.nodes.listening import has_listening_server
+
         with suppress(LogctlError):
             cluster = self._session.cluster
             return has_listening_server(cluster) and bool(cluster.refresh(self._patience(), ()).brokers)
