@@ -315,7 +315,7 @@ class NodeProcess:
             self._reopens = False
             if self._monitor is not None:
                 self._monitor.is_stopping = True
-            if self._description is not None:
+            if self._description is not None and self._folders.holds_first:
                 self._description = replace(self._description, state="stopping")
                 with suppress(OSError):  # on a full disk it stops all the same
                     publish(self._description)
@@ -334,7 +334,7 @@ class NodeProcess:
 
     def close(self) -> None:
         """Release locks and threads, and remove the description of this node from the list of local nodes."""
-        if self._description is not None:
+        if self._description is not None and self._folders.holds_first:
             with suppress(OSError):  # the disk may be read-only
                 withdraw(self._description)
         if self._monitor is not None:

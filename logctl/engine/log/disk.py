@@ -100,6 +100,9 @@ class File(Protocol):
 
     def truncate(self, length: int) -> None: ...
     def size(self) -> int: ...
+    def is_at_path(self) -> bool:
+        """Return whether `path` still names this file."""
+
     def fileno(self) -> int: ...
     def send_to(self, sock: Any, position: int, length: int) -> int:
         """Send at most so much of it to a socket; how much it took. Raises OSError, BlockingIOError."""
@@ -239,6 +242,14 @@ class RealFile:
     def is_removed(self) -> bool:
         try:
             return not os.fstat(self._fd).st_nlink
+        except OSError:
+            return False
+
+    def is_at_path(self) -> bool:
+        try:
+            return os.path.samestat(os.fstat(self._fd), os.stat(self.path))
+        except PermissionError:
+            return True  # missing rights are the fault of the next write
         except OSError:
             return False
 

@@ -23,6 +23,8 @@ from typing import Any, NamedTuple
 
 from logctl.engine.log.disk import CLEANED, Buffer, DiskFault, File
 
+IDENTITY = "identity"
+"""The operation that compares an open file with the file of its name."""
 _SECTOR_BYTES = 512
 _CHANGES = frozenset({"write", "sync", "rename", "remove", "truncate"})
 
@@ -444,6 +446,13 @@ class SimulatedFile:
 
     def size(self) -> int:
         return len(self._inode.seen)
+
+    def is_at_path(self) -> bool:
+        try:
+            self._disk.check(IDENTITY, self.path)
+            return self._disk._inode(self.path) is self._inode
+        except DiskFault:
+            return False
 
     def fileno(self) -> int:
         raise AssertionError("a simulated file has no descriptor: read it with pread")

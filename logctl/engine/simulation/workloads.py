@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.full_volumes import FullVolumeSimulation
+from logctl.engine.simulation.lost_directories import LostDirectorySimulation
 from logctl.engine.simulation.power_cuts import PowerCutSimulation
 from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.single_node import SingleNodeSimulation
@@ -34,6 +35,7 @@ WORKLOADS: Final = {
         lambda seed, _: PowerCutSimulation(seed),
     ),
     "stalled-disks": Workload("disks that stall or are slow", StalledDiskSimulation),
+    "lost-directories": Workload("log directories that vanish or are replaced", LostDirectorySimulation),
     "storage": Workload("compaction, retention and moves of replicas", StorageSimulation),
     "transactions": Workload("transactions, in addition to storage", TransactionSimulation),
     "full-volumes": Workload("transactions on volumes that fill", FullVolumeSimulation),

@@ -81,6 +81,14 @@ class LogDirSetup:
             )
         self._locks.append(lock)
 
+    @property
+    def holds_first(self) -> bool:
+        """Whether the first path still names the directory that this process has locked."""
+        try:
+            return bool(self._locks) and os.path.samestat(os.fstat(self._locks[0]), os.stat(f"{self.paths[0]}/.lock"))
+        except OSError:
+            return False
+
     def unlock(self) -> None:
         while self._locks:
             os.close(self._locks.pop())

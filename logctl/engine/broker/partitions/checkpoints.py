@@ -126,11 +126,12 @@ class LogCheckpoints:
             directory.update_checkpoints(_bounds(one.place, one) for one in changed)
 
     def _try(self, directory: LogDir, act: Callable[[LogDir], None]) -> None:
-        try:
+        def succeeds() -> bool:
             act(directory)
-        except DiskFault as fault:
+            return True
+
+        if not self._faults.attempt(succeeds):
             self._left_out.add(directory)
-            self._log_event("disk", f"{fault.message}. {fault.hint}")
 
     def save_recovery_points(self, cut: Iterable[Replica]) -> list[tuple[Replica, DiskFault]]:
         """Logs were cut: lower their checkpoints at once, before anything is appended to them.

@@ -8,6 +8,9 @@ Theory of operation
                reserve file closes the directory.
     closed     after any other fault. The replicas answer KAFKA_STORAGE_ERROR, and heartbeats report the directory.
 
+Writes to open files succeed in a directory that was deleted, replaced or unmounted. So each directory's identity is
+checked twice a second, also on an idle node, and a failed check closes the directory like any other fault.
+
 While a directory is not working, all directories are probed each second, off the broker's thread. A refusing directory
 that passes works again. For a closed directory nothing in memory is trusted, and the controller accepts it only with a
 new registration. So once all directories pass, the node *reopens*: it stops in order and starts again within its
@@ -34,6 +37,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.damaged_replicas import DamageReport
     from logctl.engine.broker.partitions.log_dirs import LogDir
 
+_CHECK_EVERY_MS: Final = 500
 _PROBE_EVERY_MS: Final = 1000
 _SOON_MS: Final = 10_000
 _LONGEST_PAUSE_MS: Final = 300_000
@@ -77,6 +81,7 @@ class DirectoryWatch:
         self._on_reopen = on_reopen
         self._on_fatal = on_fatal
         self._served_from_ms: int | None = None
+        self._check_ms = broker.clock() + _CHECK_EVERY_MS
         self._probe_ms: int | None = None
         self._exit_ms: int | None = None
         self._is_probing = self._has_closed = self._has_ended = False
@@ -108,14 +113,39 @@ class DirectoryWatch:
         return None if is_needed or not all(one.failed for one in for_logs) else for_logs[0].fault
 
     def next_deadline_ms(self) -> int | None:
-        if self._has_ended or not (self._broker.metadata.log.failed or any(one.fault for one in self.directories)):
+        if self._has_ended:
             return None
+        if not self._has_fault():
+            return self._check_ms
         if self._is_probing:
-            return self._exit_ms
-        return self._probe_ms if self._probe_ms is not None and self._has_closed == self._is_any_closed() else 0
+            return min(self._check_ms, self._exit_ms or self._check_ms)
+        if self._probe_ms is None or self._has_closed != self._is_any_closed():
+            return 0
+        return min(self._check_ms, self._probe_ms)
+
+    def _has_fault(self) -> bool:
+        for directory in self.directories:  # faster than any(), and called in every turn of the loop
+            if directory.fault is not None:
+                return True
+        return self._broker.metadata.log.failed is not None
+
+    def _close_lost_directories(self) -> None:
+        for directory in self.directories:
+            try:
+                directory.check_mounted()
+            except DiskFault as fault:
+                if directory is self.directories[0] and self._broker.metadata.log.failed is None:
+                    self._broker.metadata.on_flush_failed(fault)
+                if not directory.failed:
+                    self.close_after(fault)
 
     def tick(self, now_ms: int) -> None:
-        if self.next_deadline_ms() is None:
+        if self._has_ended:
+            return
+        if now_ms >= self._check_ms:
+            self._check_ms = now_ms + _CHECK_EVERY_MS
+            self._close_lost_directories()
+        if not self._has_fault():
             return
         home, fault = self.directories[0], self._broker.metadata.log.failed
         if fault is not None:

@@ -82,7 +82,9 @@ class LogDir:
         except DiskFault as fault:
             self.notes = [f"{path} is offline until its flush journal can be replayed: {fault.message}. {fault.hint}"]
             self.close(fault)
-        self._had_identity = disk.exists(f"{path}/{_IDENTITY_FILE}")
+        identity_path = f"{path}/{_IDENTITY_FILE}"
+        self._identity = disk.open(identity_path) if disk.exists(identity_path) else None
+        """Stays open, so that no other file gets its inode."""
         self.ignores_case = disk.exists(f"{path}/{_IDENTITY_FILE.upper()}")
         """`orders-0` and `Orders-0` are the same folder here, as on the default volume of macOS."""
         self.broker_epoch = _epoch_of_the_last_stop(disk, path)
@@ -118,10 +120,12 @@ class LogDir:
         return has_reserve or fault.lacks_descriptors or (fault.is_refusal and is_only_broker)
 
     def check_mounted(self) -> None:
-        """Raises DiskFault if the directory has lost its identity, as an unmounted volume's mount point has."""
-        path = f"{self.path}/{_IDENTITY_FILE}"
-        if self._had_identity and not self.disk.exists(path):
-            raise DiskFault("Reading", path, errno.ENOENT, "Mount the volume of the log directory again")
+        """Raises DiskFault if the directory was deleted, replaced or unmounted. Writes to its open files still succeed
+        then, but no restart would find them."""
+        if self._identity is not None and not self._identity.is_at_path():
+            hint = "Mount the volume or move the directory back; to use another directory there, restart the node"
+            reason = "the log directory was deleted, replaced or unmounted"
+            raise DiskFault("Reading", self._identity.path, errno.ENOENT, hint, reason)
 
     def path_of(self, place: LogPosition) -> str:
         return f"{self.path}/{place.folder}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 from pathlib import Path
 from random import Random
 
@@ -11,7 +12,7 @@ import pytest
 from support.fakes.assembled import Assembled
 from support.generators.logs import batch
 
-from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.simulation.disk import Accident, SimulatedDisk
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -177,3 +178,33 @@ def test_a_failed_metadata_log_closes_the_replicas_in_its_directory(disk):
     node.parts.metadata.on_flush_failed(DiskFault("Writing", "/data/node-1/__cluster_metadata-0/x", errno.EIO))
     node.pass_time(0)
     assert node.broker.replicas.get("orders", 0).fenced
+
+
+@pytest.mark.parametrize("accident", ["deleted", "emptied", "replaced"])
+def test_an_idle_node_closes_a_directory_that_is_gone_and_does_not_reopen_it(tmp_path, accident):
+    node = Assembled(tmp_path, {}, RealDisk())
+    node.ask(CreateTopicsRequest(topics=[CreatableTopic("orders", 1, 1)], timeout_ms=1000), 7)
+    append(node)
+    [directory] = node.parts.directories
+    shutil.copytree(directory.path, tmp_path / "copy")
+    shutil.rmtree(directory.path)
+    if accident == "emptied":
+        os.mkdir(directory.path)
+    elif accident == "replaced":
+        shutil.copytree(tmp_path / "copy", directory.path)
+    assert node.broker.directory_watch.next_deadline_ms() <= node.now_ms + 1000
+    pass_seconds(node, 1)
+    assert directory.failed
+    assert node.parts.metadata.log.failed
+    pass_seconds(node, 5)
+    assert node.reopenings_asked == 0
+
+
+def test_a_directory_that_returns_is_reopened(disk):
+    node = started(disk)
+    disk.rename("/data/node-1", "/data/away")
+    pass_seconds(node, 3)
+    assert (node.parts.directories[0].failed, node.reopenings_asked) == (True, 0)
+    disk.rename("/data/away", "/data/node-1")
+    pass_seconds(node, 2)
+    assert node.reopenings_asked == 1
