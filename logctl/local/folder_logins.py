@@ -81,12 +81,13 @@ def local_service_login(kind: str, urls: Collection[str]) -> Secret | None:
 def node_metrics_login(cluster_id: str | None, host: str, port: int) -> Secret | None:
     """Return the stored login if a running node of this user serves its metrics at that loopback address. Raises
     UsageError."""
-    for node in known_folders.nodes_of_cluster(cluster_id).values() if is_loopback(host) else ():
+    nodes = (node for folder in known_folders.candidates() for node in known_folders.nodes_of(folder))
+    for node in nodes if is_loopback(host) else ():
         is_at_address = node.metrics_address and parse_address(node.metrics_address) in (
             (host, port),
             ("0.0.0.0", port),
         )
-        if is_at_address and has_logins(folder := Path(node.log_dir).parent):
+        if is_at_address and node.cluster_id == cluster_id and has_logins(folder := Path(node.log_dir).parent):
             return stored_login(folder, METRICS)
     return None
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import zlib
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -40,13 +41,14 @@ def candidates(log_dirs: Iterable[str] = ()) -> Iterator[Path]:
     """The folders above these log directories, the remembered folders (the last started first), and the default
     folder. The paths come from a cluster, so only a data folder of this user counts."""
     above = (Path(log_dir).parent for log_dir in log_dirs if os.path.isabs(log_dir))
-    found = [folder for folder in dict.fromkeys([*above, *_remembered()]) if _is_own_data_folder(folder)]
+    found = [folder for folder in dict.fromkeys([*above, *remembered()]) if _is_own_data_folder(folder)]
     with suppress(folders.NoHome):
         found.append(local_nodes.data_home().absolute())
     return iter(dict.fromkeys(found))
 
 
-def _remembered() -> list[Path]:
+def remembered() -> list[Path]:
+    """Return the folders whose nodes this user has started, the last started first."""
     try:
         links = sorted((folders.state_home() / "folders").iterdir(), key=lambda link: -link.lstat().st_mtime)
         return [link.readlink() for link in links]
@@ -71,20 +73,29 @@ def nodes_of(folder: Path) -> list[LocalNode]:
 
 
 def nodes_of_cluster(cluster_id: str | None, log_dirs: Iterable[str] = ()) -> dict[int, LocalNode]:
-    """The cluster's nodes on this machine, by id. Of two directories of a node, a running node's counts."""
+    """Return the cluster's nodes on this machine, by id. Folders that hold the same node are copies of each other, as
+    earlier releases left them; such a folder counts only if it holds one of the cluster's `log_dirs`."""
+    reported = [Path(log_dir) for log_dir in log_dirs]
+    by_folder: dict[Path, list[LocalNode]] = {}
+    for folder in candidates(map(str, reported)):
+        by_folder.setdefault(folder.resolve(), [node for node in nodes_of(folder) if node.cluster_id == cluster_id])
+    counts = Counter(node.node_id for nodes in by_folder.values() for node in nodes)
     found: dict[int, LocalNode] = {}
-    for folder in candidates(log_dirs):
-        for node in nodes_of(folder):
-            known = found.get(node.node_id)
-            if node.cluster_id == cluster_id and (known is None or (node.is_running and not known.is_running)):
-                found[node.node_id] = node
+    for folder, nodes in by_folder.items():
+        has_copy = any(counts[node.node_id] > 1 for node in nodes)
+        if not has_copy or any(local_nodes.is_same_path(folder, log_dir.parent) for log_dir in reported):
+            found |= {node.node_id: node for node in nodes}
     return found
+
+
+def loopback_ports(addresses: Iterable[tuple[str, int]]) -> set[int]:
+    return {port for host, port in addresses if host in ("localhost", "::1") or host.startswith("127.")}
 
 
 def folders_at(addresses: Iterable[tuple[str, int]]) -> list[Path]:
     """The folders with a node that listens at one of these addresses when it runs. Running nodes hold their ports, so
     a folder with running nodes excludes the others."""
-    ports = {port for host, port in addresses if host in ("localhost", "::1") or host.startswith("127.")}
+    ports = loopback_ports(addresses)
     found = [folder for folder in candidates() if nodes_of(folder) and ports.intersection(ports_of(folder))]
     return [folder for folder in found if any(node.is_running for node in nodes_of(folder))] or found
 

@@ -22,10 +22,11 @@ from typing import Final, Protocol
 
 from logctl.common.errors import Declined
 from logctl.common.node_description import LocalNode
-from logctl.local import local_nodes
+from logctl.local import folder_copies, local_nodes
+from logctl.local.lost_nodes import lost_nodes
 from logctl.local.node_engines import engine_of, is_switched, load_engines
 from logctl.local.reporter import Reporter
-from logctl.local.start_flags import DEFAULT_PORT, StartFlags, check_format, given_settings, no_such_node
+from logctl.local.start_flags import DEFAULT_PORT, StartFlags, check_format, given_settings, make_folder, no_such_node
 from logctl.local.start_options import remembered_if_started
 from logctl.local.start_plan import (
     FOREGROUND_TIMEOUT_S,
@@ -75,11 +76,17 @@ def _engine(name: str) -> NodeEngine:
 def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady) -> None:
     """Start the nodes of the folder that do not run yet, and call `on_ready` when they answer. Without `flags.detach`,
     return only when they have stopped. `flags.engine`: the result of `engine_choice.prepare_folder`, or None."""
+    _refuse_lost_nodes(folder, flags.node_id)
+    if copy := folder_copies.as_copy(folder):
+        copy.separate()
+        reporter.note(copy.text)
     plan = _engine(flags.engine or engine_of(folder)).plan(folder, flags, reporter)
     if plan is None:
         if flags.node_id is None:
             on_ready(ReadyNodes())
         return
+    make_folder(folder)
+    folder_copies.note_location(folder)
     if plan.run_in_foreground is not None and not plan.detach:
         plan.run_in_foreground(on_ready)
         return
@@ -95,6 +102,24 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
         on_ready(plan.ready._replace(addresses=plan.ready.addresses or starts[0].node.addresses))
         if not plan.detach:
             stay(starts, reporter)
+
+
+def _refuse_lost_nodes(folder: Path, node_id: int | None) -> None:
+    """Raise Declined if a node that is to start still runs without its log directory, and so holds its ports."""
+    for node in lost_nodes(folder, ""):
+        if node_id in (None, node.node_id):
+            raise Declined(
+                f"node {node.node_id} still runs (process {node.pid}), but its log directory {node.log_dir} was "
+                "deleted, replaced or unmounted",
+                f"stop the node first: `logctl node stop {node.node_id}{local_nodes.data_flag(folder)}`",
+            )
+
+
+def _with_lost_nodes(folder: Path) -> list[LocalNode]:
+    """Return the nodes of the folder, also those that run without their log directory."""
+    lost = {node.node_id: node for node in lost_nodes(folder, folder_copies.cluster_id_of(folder))}
+    others = [node for node in local_nodes.nodes_in(folder) if node.is_running or node.node_id not in lost]
+    return sorted([*others, *lost.values()], key=lambda node: node.node_id)
 
 
 def start_temporary(
@@ -181,7 +206,7 @@ def stay(starts: Sequence[NodeStart], reporter: Reporter) -> None:
 
 def stop(folder: Path, timeout_s: float, reporter: Reporter, node_ids: Sequence[int] | None = None) -> None:
     """Stop these nodes of the folder, or all, in order. Raises LogctlError."""
-    nodes = local_nodes.nodes_in(folder)
+    nodes = _with_lost_nodes(folder)
     if node_ids is not None:
         known = {node.node_id: node for node in nodes}
         if strangers := [node_id for node_id in node_ids if node_id not in known]:
@@ -213,4 +238,4 @@ def stop_nodes(running: Sequence[LocalNode], timeout_s: float, reporter: Reporte
 def status(folder: Path) -> list[NodeStatus]:
     """Return the status of each node of the folder. Raises LogctlError, also for a damaged list of engines."""
     load_engines(folder)
-    return [_engine(node.engine).status(node) for node in local_nodes.nodes_in(folder)]
+    return [_engine(node.engine).status(node) for node in _with_lost_nodes(folder)]

@@ -30,6 +30,7 @@ from logctl.common.node_description import DESCRIPTION, LocalNode
 from logctl.common.reserve_file import write_with_reserve
 from logctl.common.system import folders
 from logctl.common.system.process_lock import lock_holder
+from logctl.local.lost_nodes import OFFLINE, holds_a_lock
 from logctl.local.node_engines import APACHE_FOLDER, engine_of, load_engines
 
 APACHE_PREFIX: Final = ".logctl-apache."
@@ -81,6 +82,10 @@ def describe(log_dir: Path) -> LocalNode:
     """The state of the node of a formatted log directory, running or not."""
     holder = lock_holder(log_dir)
     described = _description(log_dir)
+    if described is not None and not is_same_path(log_dir, Path(described.log_dir)):
+        # The description came with a copy or a move, and counts only for the process that holds this lock.
+        is_holder = holder is not None and described.pid == holder
+        described = replace(described, log_dir=str(log_dir)) if is_holder else None
     if described is None or (holder is not None and described.pid != holder):
         identity = read_properties(log_dir / "meta.properties")
         node_id, cluster_id = _node_id(log_dir, identity.get("node.id", "")), identity.get("cluster.id", "")
@@ -90,6 +95,14 @@ def describe(log_dir: Path) -> LocalNode:
         return described
     in_order = described.engine == "apache" and (log_dir / CLEAN_SHUTDOWN).exists()
     return replace(described, state="stopped" if in_order else "died", pid=None, addresses=[], metrics_address=None)
+
+
+def is_same_path(first: Path, second: Path) -> bool:
+    """Return whether both paths name the same existing folder."""
+    try:
+        return first.samefile(second)
+    except (OSError, ValueError):
+        return False
 
 
 def _node_id(log_dir: Path, stored: str) -> int:
@@ -226,7 +239,7 @@ def ask_to_stop(node: LocalNode) -> None:
 def wait_for_end(node: LocalNode, timeout_s: float) -> None:
     """Wait until the lock on the node's directory is free, and a JVM has ended too. Raises DeadlineExceeded."""
     deadline = time.monotonic() + timeout_s
-    while lock_holder(Path(node.log_dir)) == node.pid or is_apache_process(node):
+    while _still_runs(node):
         if time.monotonic() > deadline:
             raise DeadlineExceeded(
                 f"node {node.node_id} (process {node.pid}) is still stopping after {timeout_s:g} s",
@@ -234,6 +247,12 @@ def wait_for_end(node: LocalNode, timeout_s: float) -> None:
                 "the next start has to recover the logs",
             )
         time.sleep(_POLL_S)
+
+
+def _still_runs(node: LocalNode) -> bool:
+    if node.state == OFFLINE and node.pid is not None:
+        return holds_a_lock(node.pid)
+    return lock_holder(Path(node.log_dir)) == node.pid or is_apache_process(node)
 
 
 def write_private(path: Path, text: str) -> None:

@@ -128,6 +128,10 @@ class JournalledPlan:
         return any(step["action"] in ("replicas.move", "move.cancel") for step in self.document["steps"])
 
     @property
+    def recovers_quorum(self) -> bool:
+        return any(step["action"] == "metadata-log.recover" for step in self.document["steps"])
+
+    @property
     def restarts_nodes(self) -> bool:
         return any(step["action"] in _ROLLING_ACTIONS for step in self.document["steps"])
 

@@ -42,16 +42,34 @@ def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callab
         return has_address and routed.isdisjoint((record.context, target.context))
 
     alike = [record for record in records if is_reached_alike(record)]
+    # The recovery of a copied folder is recorded with the copy's id, but with the addresses of its original.
+    witnesses = sorted(alike[::-1], key=lambda record: getattr(record, "recovers_quorum", False))
     shared_id = next((record.cluster_id for record in records if record.is_foreign and record.cluster_id), None)
-    known_ids = (shared_id, context.cluster_id if context else None, *(record.cluster_id for record in reversed(alike)))
+    known_ids = (shared_id, context.cluster_id if context else None, *(record.cluster_id for record in witnesses))
     cluster_id = next(filter(None, known_ids), None) or (read_id() if records and not alike else None)
+    is_of_copy = made_on_copy(cluster_id, _endpoints(",".join(addresses)))
 
     def belongs(record: Record) -> bool:
         if record.cluster_id is not None:
-            return record.cluster_id == cluster_id
+            return record.cluster_id == cluster_id and not is_of_copy(record)
         return is_reached_alike(record) or not (record.context or record.bootstrap)
 
     return list(filter(belongs, records))
+
+
+def made_on_copy(cluster_id: str | None, addresses: Iterable[tuple[str, int]]) -> Callable[[JournalRecord], bool]:
+    """Return a test for the records that were made on another copy of the local cluster at these addresses. Earlier
+    releases let a copy of a data folder keep the cluster id, so only the ports tell such records apart."""
+    from logctl.local.folder_copies import ports_of_copies
+    from logctl.local.known_folders import loopback_ports
+
+    ports = ports_of_copies(cluster_id, addresses)
+    return lambda record: bool(ports and ports & loopback_ports(_endpoints(record.bootstrap)))
+
+
+def _endpoints(bootstrap: str) -> list[tuple[str, int]]:
+    parts = (address.strip().rpartition(":") for address in bootstrap.split(","))
+    return [(host.rpartition("/")[2].strip("[]"), int(port)) for host, _, port in parts if port.isdecimal()]
 
 
 def context_names(records: Iterable[JournalRecord]) -> dict[str, str]:

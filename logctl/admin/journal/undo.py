@@ -40,12 +40,12 @@ from logctl.admin.changes.state_check import (
 )
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.journal.history import FAILED, JournalledPlan, StepRecord
-from logctl.admin.journal.recorded_clusters import refuse_other_cluster
+from logctl.admin.journal.recorded_clusters import made_on_copy, refuse_other_cluster
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.journal.tier_undo import without_lower_retention
 from logctl.admin.journal.unrecorded import unrecorded_settings
 from logctl.admin.plugins import hooks
-from logctl.common.errors import OperationFailed, StalePlan
+from logctl.common.errors import OperationFailed, StalePlan, UsageError
 
 
 class UndoPlan(NamedTuple):
@@ -117,6 +117,12 @@ class UndoPlan(NamedTuple):
     def _reversed(self, plan: Plan, snapshot: Snapshot) -> Plan:
         plan = plan._replace(changes=tuple(_restorable(self._as_created(change)) for change in plan.changes))
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
+        brokers = [(broker.address.host, broker.address.port) for broker in snapshot.brokers.values()]
+        if made_on_copy(plan.cluster_id, brokers)(self.record):
+            raise UsageError(
+                f"plan {self.record.plan_id} was made on another copy of this cluster's data folder",
+                f"connect to that copy with -b {self.record.bootstrap}",
+            )
         refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")
         sent = [number for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
         there = self._resources_to_undo(plan, sent, snapshot)

@@ -12,7 +12,7 @@ from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.node_description import LocalNode
-from logctl.local import known_folders, local_nodes
+from logctl.local import folder_copies, known_folders, local_nodes
 from logctl.local.local_cluster import load_layout
 
 EMPTIED: Final = "emptied"
@@ -30,6 +30,8 @@ def local_nodes_of(
     if data is not None:
         folder = Path(data).absolute()
         here = {node.node_id: node for node in local_nodes.nodes_in(folder) if cluster_id in (None, node.cluster_id)}
+        if here and cluster_id is not None:
+            _refuse_copy(session, folder, cluster_id)
     elif cluster_id is None:
         here = _nodes_at_bootstrap(session)
     else:
@@ -48,6 +50,22 @@ def local_nodes_of(
             f"{known}; manage a remote node on its own machine",
         )
     return here
+
+
+def _refuse_copy(session: Session, folder: Path, cluster_id: str) -> None:
+    """Raise UsageError if the folder only shares its id with the session's cluster, as a copy does that was never
+    started, or started by an earlier release."""
+    if copy := folder_copies.as_copy(folder):
+        raise UsageError(
+            f"{folder} is a copy of {copy.original}, and holds no node of the connected cluster",
+            f"give the original folder with --data, or start the copy with `logctl up{local_nodes.data_flag(folder)}`",
+        )
+    addresses = [(address.host, address.port) for address in session.cluster.client.bootstrap]
+    if folder_copies.ports_of_copies(cluster_id, addresses).intersection(known_folders.ports_of(folder)):
+        raise UsageError(
+            f"{folder} has the id of the connected cluster, but holds another copy of that cluster",
+            "leave out --data, or connect with -b to the nodes of that folder",
+        )
 
 
 def emptied_beside(nodes: Mapping[int, LocalNode]) -> dict[int, LocalNode]:
@@ -129,6 +147,8 @@ class DecommissionHere(NamedTuple):
             nodes = list(known_folders.nodes_of_cluster(cluster_id, _log_dir_paths(session)).values())
         else:
             nodes = local_nodes.nodes_in(Path(self.data).absolute())
+            if cluster_id is not None:
+                _refuse_copy(session, Path(self.data).absolute(), cluster_id)
         for node in nodes:
             if node.node_id == self.operation.node_id and node.cluster_id == cluster_id:
                 return self.operation._replace(here=LocalNodeFolder(node.log_dir, str(Path(node.log_dir).parent)))

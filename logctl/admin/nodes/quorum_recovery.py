@@ -140,6 +140,8 @@ def _step_text(recovery: Recovery, node: StoppedNode) -> str:
 
 
 def _summary(recovery: Recovery) -> Iterator[str]:
+    if recovery.copy:
+        yield recovery.copy.text
     yield from (node.log_end_text for node in recovery.nodes)
     if source := recovery.source:
         yield f"the recovered metadata has {counted(len(source.image.topics), 'topic')}"

@@ -32,6 +32,7 @@ from logctl.engine.storage.meta_properties import Identity, check_identity, read
 from logctl.engine.storage.quorum_recovery import StoppedLog, archive_path, continue_log, discard_log, read_stopped_log
 from logctl.local.bundled.settings import with_new_ports
 from logctl.local.bundled.several_nodes import start_of
+from logctl.local.folder_copies import FolderCopy, as_copy
 from logctl.local.local_cluster import ClusterLayout, load_layout, save_layout
 from logctl.local.start_flags import StartFlags, choose, no_such_node
 from logctl.wire.generations import is_recovery_epoch, next_generation_epoch
@@ -82,7 +83,7 @@ class StoppedNode(NamedTuple):
 
 class Recovery(NamedTuple):
     """The recovery of this machine's `nodes`. `source` is the log that continues, or None if the survivor is on another
-    machine. `layout` is to be stored in the data folder."""
+    machine. `layout` is to be stored in the data folder. `copy`: set if that folder is to get a new cluster id."""
 
     cluster_id: str
     nodes: Sequence[StoppedNode]
@@ -90,6 +91,7 @@ class Recovery(NamedTuple):
     source: StoppedLog | None = None
     voter_ids: frozenset[int] = frozenset()
     layout: ClusterLayout | None = None
+    copy: FolderCopy | None = None
 
     @property
     def epoch(self) -> int:
@@ -117,6 +119,8 @@ class Recovery(NamedTuple):
             for setup in setups:
                 locks.callback(setup.unlock)
                 setup.lock()
+            if self.copy:
+                self.copy.separate()
             for setup in setups:
                 if setup.are_new:
                     setup.prepare(self.cluster_id, new_uuid, wall_ms(), JOINING)
@@ -190,8 +194,10 @@ def plan_for_folder(folder: Path, survivor_id: int | None, copied_log: str | Non
     layout, chosen = layout if port is None else with_new_ports(layout, port), choose(folder, StartFlags())
     starts = [start_of(folder, layout, member, chosen) for member in layout.members]
     nodes = {start.node_id: _stopped_node(Settings.of(start.settings)) for start in starts}
+    copy = as_copy(folder, gets_new_ports=port is not None)
     for node in nodes.values():
-        if identity := read_identity(_DISK, node.log_dir):
+        identity = read_identity(_DISK, node.log_dir)
+        if identity and not (copy and identity.cluster_id == copy.cluster_id):
             check_identity(node.log_dir, identity, layout.cluster_id, node.node_id)
     if survivor_id is None:
         survivor_id = max(nodes.values(), key=lambda node: (node.log.epoch, node.log.end_offset)).node_id
@@ -201,7 +207,9 @@ def plan_for_folder(folder: Path, survivor_id: int | None, copied_log: str | Non
     controllers = [member.node_id for member in layout.members if member.votes]
     voter_ids = frozenset(controllers).intersection(source.voters.ids or fixed) or frozenset(controllers)
     survivor_id = survivor_id if survivor_id in voter_ids else min(voter_ids)
-    recovery = Recovery(layout.cluster_id, list(nodes.values()), survivor_id, source, voter_ids, layout)
+    if copy:
+        layout = layout._replace(cluster_id=copy.cluster_id)
+    recovery = Recovery(layout.cluster_id, list(nodes.values()), survivor_id, source, voter_ids, layout, copy)
     elsewhere = [voter for voter in source.voters if voter.node_id not in nodes]
     _refuse_answering(
         [address for voter in (*recovery.voters(), *elsewhere) for address in voter.addresses],

@@ -1,0 +1,96 @@
+"""Which data folder is a copy, and how a copy is kept apart from its original."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.journal.recorded_clusters import records_of
+from logctl.common.node_description import LocalNode, publish
+from logctl.local import known_folders, local_nodes
+from logctl.local.folder_copies import as_copy, cluster_id_of, note_location
+
+
+def lay_out(folder, port):
+    members = [{"node_id": number, "port": port + number} for number in (1, 2)]
+    (folder / "nodes.json").write_text(json.dumps({"cluster_id": "first", "nodes": members}))
+
+
+@pytest.fixture
+def live(tmp_path, monkeypatch):
+    """A folder as release 0.7.0 leaves it after a start."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    folder = tmp_path / "live"
+    for number in (1, 2):
+        (folder / f"node-{number}").mkdir(parents=True)
+        (folder / f"node-{number}/meta.properties").write_text(f"cluster.id=first\nnode.id={number}\n")
+    lay_out(folder, 100)
+    known_folders.remember(folder)
+    return folder
+
+
+@pytest.fixture
+def old_copy(live):
+    """A copy that release 0.7.0 has started at other ports."""
+    folder = shutil.copytree(live, live.with_name("stage"))
+    lay_out(folder, 200)
+    known_folders.remember(folder)
+    return folder
+
+
+@pytest.mark.parametrize("has_location", [False, True])
+def test_a_copy_gets_its_own_id_once(live, has_location):
+    if has_location:
+        note_location(live)
+    folder = shutil.copytree(live, live.with_name("copy"))
+    assert as_copy(live) is as_copy(live, gets_new_ports=True) is None
+    copy = as_copy(folder)
+    copy.separate()
+    assert {node.cluster_id for node in local_nodes.nodes_in(folder)} == {cluster_id_of(folder)} == {copy.cluster_id}
+    assert cluster_id_of(live) == "first" != copy.cluster_id
+    assert as_copy(folder) is None
+
+
+def test_a_moved_folder_and_a_backup_in_its_place_are_no_copies(live):
+    note_location(live)
+    backup = shutil.copytree(live, live.with_name("backup"))
+    moved = live.rename(live.with_name("moved"))
+    assert as_copy(moved) is None
+    assert as_copy(shutil.copytree(backup, live)) is None
+
+
+def test_a_copied_description_names_no_process_or_directory_of_the_original(live):
+    publish(LocalNode(1, "first", str(live / "node-1"), "running", pid=1, engine="apache"))
+    folder = shutil.copytree(live, live.with_name("copy"))
+    node = local_nodes.describe(folder / "node-1")
+    assert (node.log_dir, node.state, node.pid) == (str(folder / "node-1"), "stopped", None)
+
+
+def test_copies_of_an_earlier_release_are_told_apart_by_their_log_directories(live, old_copy):
+    assert known_folders.nodes_of_cluster("first") == {}
+    found = known_folders.nodes_of_cluster("first", [str(live / "node-1")])
+    assert [node.log_dir for node in found.values()] == [str(live / "node-1"), str(live / "node-2")]
+
+
+def test_the_recovery_of_a_copy_does_not_hide_the_plans_of_the_original(live):
+    place = {"is_foreign": False, "context": None, "bootstrap": "127.0.0.1:101"}
+    own, recovery = (
+        SimpleNamespace(cluster_id=name, recovers_quorum=name == "new", **place) for name in ("first", "new")
+    )
+    assert records_of([own, recovery], ClusterTarget(bootstrap="127.0.0.1:101"), lambda: None) == [own]
+
+
+def test_the_journal_keeps_the_plans_of_such_a_copy_apart_also_after_its_new_id(live, old_copy):
+    records = [
+        SimpleNamespace(cluster_id="first", is_foreign=False, context=None, bootstrap=address)
+        for address in ("localhost:102", "127.0.0.1:101", "127.0.0.1:201")
+    ]
+    target = ClusterTarget(bootstrap="127.0.0.1:101")
+    assert records_of(records, target, lambda: None) == records[:2]
+    assert as_copy(old_copy) is None
+    as_copy(old_copy, gets_new_ports=True).separate()
+    assert records_of(records, target, lambda: None) == records[:2]
