@@ -7,6 +7,7 @@ import getpass
 import os
 import shlex
 import signal
+import subprocess
 import sys
 import zipfile
 from collections.abc import Mapping, Sequence
@@ -123,8 +124,21 @@ class SshSite:
         return settings_in(self.file(name, "properties").read_text(), name)
 
     def kill(self, *names: str) -> None:
-        """All nodes, without names."""
+        """End the nodes with all their descendants; all nodes, without names."""
         for file in [self.systemd / f"{name}.service.pid" for name in names] or list(self.systemd.glob("*.pid")):
+            service = int(file.read_text())
+            for pid in _suspended_tree(service):
+                with suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
             with suppress(ProcessLookupError):
-                os.killpg(int(file.read_text()), signal.SIGKILL)
+                os.killpg(service, signal.SIGKILL)  # members whose parent has ended
             file.unlink()
+
+
+def _suspended_tree(pid: int) -> list[int]:
+    """Suspend a process and its descendants, so that none starts another, and return their ids. Apache Kafka's JVM has
+    a process group of its own."""
+    with suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGSTOP)
+    children = subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True, check=False).stdout.split()
+    return [pid, *(found for child in children for found in _suspended_tree(int(child)))]
