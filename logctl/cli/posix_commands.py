@@ -10,7 +10,7 @@ from logctl.common.system.posix_only import require_posix
 
 POSIX_COMMANDS: Final = (
     "up", "down", "engine install", "engine list", "apache link", "playbook rehearse",
-    "node join", "node format", "node secure", "node status", "node stop", "cluster quorum-recover",
+    "node join", "node format", "node secure", "node status", "cluster quorum-recover",
     "service list", "service logs", "service stop", "connect plugin",
     "connect run", "flink run", "metrics run", "mirror run", "registry run", "sql run",
 )  # fmt: skip

@@ -313,6 +313,18 @@ def start(
     return AnyNodeStart(StartRequest(nodes, data))
 
 
+@change(actions="unit.stop", risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-2"]})
+def stop(
+    nodes: Annotated[tuple[str, ...], Argument("Ids of the nodes to stop, or names of their machines.", "NODE")],
+    *,
+    blocking: Annotated[bool, Argument("Stop a node even if that makes partitions or the quorum unavailable.")] = False,
+) -> Unresolved:
+    """Stop the systemd units of machines in the `nodes` list of the context, with the checks of a restart."""
+    from logctl.admin.remote.stopping import StopRequest
+
+    return StopRequest(nodes, blocking)
+
+
 @change(actions="restart.node service.restart", risk=Risk.DISRUPTIVE, example={"rolling": True})
 def restart(
     nodes: Annotated[
@@ -523,7 +535,8 @@ def diff(
         bool,
         Argument(
             "Exit with code 3 if a machine's settings or systemd unit differ from what the `nodes` list of the context "
-            "specifies, if the machines have different builds, if a restart is pending, or if a setting is overridden."
+            "specifies, if the machines have different builds, if a restart is pending, or if a setting is overridden. "
+            "Exit with code 4 if a running broker could not be compared."
         ),
     ] = False,
 ) -> View:
@@ -539,7 +552,7 @@ def diff(
     """
     from logctl.admin.remote.drift import drift_view
 
-    view = drift_view(session, nodes)
+    view = drift_view(session, nodes, must_be_complete=exit_code)
     return view._replace(outcome="differs" if exit_code and view.items and not view.errors else "ok")
 
 

@@ -19,12 +19,15 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.contexts.contexts import Context, load, path
+from logctl.admin.contexts.contexts import Context, load, path, there_are_some
 from logctl.admin.contexts.inventory_fields import FLAGS, JUMP, ROLES
 from logctl.admin.contexts.ssh_config import SSH_PORT, SshDestination, SshOptions, ssh_host
 from logctl.common.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.target import ClusterTarget
 
 UNITS: Final = {"logctl": "logctl.service", "apache": "kafka.service"}
 
@@ -172,6 +175,16 @@ def inventory(name: str | None) -> tuple[Context, dict[str, RemoteHost]]:
         hint = f"add `nodes:` to the context in {path()}; docs/guides/remote.md has an example"
         raise UsageError(f"context {chosen} lists no machines to reach over SSH", hint)
     return context, hosts
+
+
+def listing_context(target: ClusterTarget) -> Context | None:
+    """Return the target's context, or the current one, if that context lists machines. Connects to nothing."""
+    if target.context is None and (target.bootstrap or not there_are_some()):
+        return None
+    contexts = load()
+    name = target.context or contexts.current
+    context = contexts.named(name) if name else None
+    return context if context and context.nodes else None
 
 
 def select(hosts: Mapping[str, RemoteHost], names: Sequence[str]) -> list[str]:

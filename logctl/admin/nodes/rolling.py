@@ -17,7 +17,7 @@ broker.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Generator, Mapping
+from collections.abc import Collection, Generator, Mapping, Sequence
 from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
 from logctl.admin.changes.events import Event, Progressed
@@ -132,9 +132,9 @@ def majority_lost(node_id: int, voters: Collection[int], caught_up: Collection[i
     ]
 
 
-def accepted_effects(effects: Mapping[int, list[str]], blocking: bool) -> tuple[str, ...]:
+def accepted_effects(effects: Mapping[int, list[str]], blocking: bool, verb: str = "restarts") -> tuple[str, ...]:
     """The effects of each node's stop as warnings. Raises Declined for any, unless `blocking`."""
-    sentences = tuple(f"while node {node} restarts, {text}" for node, found in effects.items() for text in found)
+    sentences = tuple(f"while node {node} {verb}, {text}" for node, found in effects.items() for text in found)
     if sentences and not blocking:
         raise Declined("; ".join(sentences), _BLOCKING_HINT)
     return sentences
@@ -177,6 +177,17 @@ class RollingFacts(NamedTuple):
             if node_id not in down
         }
         return *accepted_effects(effects, blocking), *self._quorum_warnings(effects)
+
+    def stop_warnings(self, node_ids: Sequence[int], topics: Mapping[str, Topic], blocking: bool) -> tuple[str, ...]:
+        """Return the warnings for nodes that stop in this order, and stay down. Raises Declined."""
+        effects = {}
+        for number, node_id in enumerate(node_ids):
+            down = set(node_ids[:number])
+            effects[node_id] = blocked_by(node_id, topics, self.minimum, down) + _unchecked(self.hidden.on(node_id))
+            effects[node_id] += majority_lost(node_id, self.voters, self.voters - self.lagging_voters - down)
+            if node_id in self.voters and len(self.voters) < 3:
+                effects[node_id].append("the metadata quorum would have no majority")
+        return accepted_effects(effects, blocking, "is stopped")
 
     def _quorum_warnings(self, stopped: Collection[int]) -> list[str]:
         if len(self.voters) > 2 or len(self.members) < 2 or self.voters.isdisjoint(stopped):
@@ -240,12 +251,12 @@ def _effects_now(cluster: Cluster, node_id: int, watch: QuorumWatch, deadline: D
     return effects
 
 
-def _wait_until_safe(cluster: Cluster, node_id: int, deadline: Deadline) -> None:
+def wait_until_safe(cluster: Cluster, node_id: int, deadline: Deadline, verb: str = "restarts") -> None:
     """Raises Declined if the stop would still interrupt clients at the deadline."""
     watch, backoff = QuorumWatch(), Backoff()
     while effects := _effects_now(cluster, node_id, watch, Deadline(deadline.timeout_s, whole=deadline)):
         if deadline.expired:
-            accepted_effects({node_id: effects}, blocking=False)
+            accepted_effects({node_id: effects}, blocking=False, verb=verb)
         backoff.pause(deadline)
 
 
@@ -262,7 +273,7 @@ def roll_node(
         stops = must_restart and service.is_running()
         deadline.renew()
         if stops and not options.blocking:
-            _wait_until_safe(cluster, node_id, deadline)
+            wait_until_safe(cluster, node_id, deadline)
         deadline.renew()
         rejoin = _Rejoin(cluster, node_id, deadline, was_running=stops)
         yield Progressed("replica", 0, len(rejoin.partitions))

@@ -19,6 +19,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.remote.drift_listing import DRIFT, ListedMachineBuild, MachineDifference
 from logctl.admin.remote.file_edits import masked, setting_lines, unit_entries
 from logctl.admin.remote.install_request import inventory_context
+from logctl.admin.remote.lost_machines import lost_among
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
@@ -33,16 +34,21 @@ from logctl.admin.remote.node_settings import (
     roles_in,
 )
 from logctl.admin.remote.quorum_settings import present_voters, servers_edit
+from logctl.admin.remote.registration import Registrations, taken_id
 from logctl.admin.remote.running_settings import RunningSettings, awaiting_restart, overrides, read_running_settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, survey
+from logctl.common.errors import OperationFailed
 
 _FROM_CLUSTER: Final = (STATIC_VOTERS, BOOTSTRAP_SERVERS, *REPLICATION)
 _UNORDERED: Final = ("process.roles", "listeners", "advertised.listeners", "listener.security.protocol.map")
 _UNIT_LINE: Final = re.compile(r"^[ \t]*(\w+)[ \t]*=[ \t]*((?:.*\\\n)*.*)", re.MULTILINE)
 
 
-def drift_view(session: Session, names: Sequence[str]) -> View:
-    """Without names, of all machines that have a node_id. Raises the failure if no machine could be read."""
+def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool = False) -> View:
+    """Without names, of all machines that have a node_id. Raises the failure if no machine could be read.
+
+    `must_be_complete`: a running node whose settings were not compared is an error, unless there are differences.
+    """
     hosts = hosts_of(inventory_context(session))
     chosen = [hosts[name] for name in select(hosts, names) if names or hosts[name].node_id is not None]
     with machines_of(session) as nodes:
@@ -52,31 +58,46 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
         )
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
+    lost = set() if names else lost_among(session, hosts, found.failures)
+    failures = {name: error for name, error in {**found.failures, **builds.failures}.items() if name not in lost}
     for name, machine in found.machines.items():
         for mistake in setting_mistakes(hosts[name], machine, hosts[name].settings):
             session.cluster.warn_operator(mistake_text(mistake))
     found, hosts = _without_decommissioned(session, found), _with_present_voters(session, hosts, found)
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     items += _build_differences(hosts, builds)
-    of_brokers, remedies = _compared_with_brokers(session, hosts, found)
+    of_brokers, remedies, uncompared = _compared_with_brokers(session, hosts, found)
     edited = {(item["node"], item["name"]) for item in items if item["file"] == "settings"}
     # A file that differs from the inventory is corrected before a restart, so the file's row is enough.
     items += (row for row in of_brokers if row["file"] != "running" or (row["node"], row["name"]) not in edited)
+    for name, reason in uncompared.items():
+        is_running = name in builds.machines and builds.machines[name].words is not None
+        if must_be_complete and is_running and not items:
+            failures[name] = OperationFailed(
+                f"the node on {name} runs, but its running settings were not compared: {reason}",
+                "check the connection and the login with `logctl cluster health`",
+            )
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
     empty = matching if checked else "nothing was compared: no machine in the inventory has a node_id and a node"
     listed = [_listed_build(name, machine) for name, machine in builds.machines.items()]
-    view = DRIFT.view(items, {**found.failures, **builds.failures}, builds=listed)
+    view = DRIFT.view(items, failures, builds=listed)
     return view._replace(empty=empty, footnotes=[*remedies, *_build_notes(builds)])
 
 
 def _compared_with_brokers(
     session: Session, hosts: Mapping[str, RemoteHost], found: SiteSurvey
-) -> tuple[list[MachineDifference], list[str]]:
-    """Return the pending restarts and the overridden settings as rows, and the sentences that explain them."""
+) -> tuple[list[MachineDifference], list[str], dict[str, str]]:
+    """Return the nodes that another machine runs, the pending restarts and the overridden settings as rows, the
+    sentences that explain them, and why each silent broker was not compared."""
     files = {name: settings for name, settings in found.installed().items() if "broker" in roles_in(settings)}
     running = read_running_settings(session) if files else RunningSettings({})
     rows, sentences, pending = [], [], []
+    for name, address in (_on_other_machines(session, hosts, found) if running.brokers else {}).items():
+        difference = None, "node.id", f"runs at {address}", f"runs on {name}", False
+        rows.append(_row(name, "registration", places_of(hosts[name]).settings, difference))
+        sentences.append(taken_id(hosts[name], address).with_hint())
+        files.pop(name, None)  # the running settings are those of the other machine
     for name, file in files.items():
         host, path = hosts[name], places_of(hosts[name]).settings
         node_id, lines = int(host.node_id or 0), setting_lines(found.machines[name].settings_text or "", name)
@@ -91,10 +112,20 @@ def _compared_with_brokers(
     if pending:
         names = ", ".join(dict.fromkeys(pending))
         sentences.insert(0, f"{names}: a restart is pending for changed settings: run `logctl node restart --rolling`")
+    reason = running.failure or "no answer"
     if silent := [name for name in files if hosts[name].node_id not in running.brokers]:
-        reason = running.failure or "no answer"
         session.front_end.note(f"the running settings of {', '.join(silent)} were not compared: {reason}")
-    return rows, list(dict.fromkeys(sentences))
+    return rows, list(dict.fromkeys(sentences)), dict.fromkeys(silent, reason)
+
+
+def _on_other_machines(session: Session, hosts: Mapping[str, RemoteHost], found: SiteSurvey) -> dict[str, str]:
+    """Return the address of each node that runs elsewhere, by the name of its machine in the inventory."""
+    registrations = Registrations.read(session)
+    return {
+        name: address
+        for name, machine in found.machines.items()
+        if (address := registrations.other_machine(hosts[name], machine, is_restarted=False))
+    }
 
 
 def _listed_build(name: str, machine: MachineBuilds) -> ListedMachineBuild:

@@ -16,7 +16,8 @@ class MachineDifference(TypedDict):
         "'unit' (its systemd unit), 'directory' (a log directory that still needs formatting, "
         "or that all local users can enter), 'executable' (the machines have different builds, or the node needs a "
         "restart to run the installed build), 'running' (the broker needs a restart: `machine` is the value that the "
-        "broker started with, and `inventory` the value in its file) or 'override' (`machine` is the cluster-wide or "
+        "broker started with, and `inventory` the value in its file), 'registration' (another machine runs the node) "
+        "or 'override' (`machine` is the cluster-wide or "
         "other setting that wins over the inventory's)",
     ]
     path: Annotated[str, "path of the settings file, systemd unit or log directory that differs from the inventory"]

@@ -23,8 +23,10 @@ from logctl.admin.remote.executable_choice import choose_executable
 from logctl.admin.remote.formatting import formatting_of, with_loss
 from logctl.admin.remote.install import InstallNodes, PlannedNode
 from logctl.admin.remote.inventory_lines import inventory_advice
+from logctl.admin.remote.login_checks import refuse_lost_login
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.membership import Membership, initial_voters, membership_for, running_membership, static_voters
+from logctl.admin.remote.moved_addresses import moved_controller_warnings, moved_id_warnings
 from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.node_settings import (
@@ -303,6 +305,8 @@ class _Site:
             self._check_protection(host, settings)
         if is_secured(settings) and NODE_PRINCIPAL not in map(str.strip, settings.get("super.users", "").split(";")):
             raise UsageError(f"super.users of {host.name} lacks {NODE_PRINCIPAL}, the principal of the nodes")
+        if mechanism := self._login_mechanism():
+            refuse_lost_login(host, machine.settings, settings, mechanism)
         formatting = formatting_of(machine, settings, has_cluster=membership is not None and not membership.is_new)
         node = PlannedNode(host, machine, settings, edits, stated, self._needs_certificate(host), formatting)
         node = node._replace(topic_defaults=self._topic_defaults(host, settings))
@@ -441,7 +445,8 @@ class _Site:
         source = self._request.config or ""  # a file may be Apache Kafka's, so its mistakes are only warnings
         mistakes = (error for node in nodes for error in setting_mistakes(node.host, node.machine, self._given, source))
         of_settings = *map(mistake_text, mistakes), *self._inventory_warnings(), *self._override_warnings(nodes)
-        return (*dict.fromkeys(of_settings), *self._quorum_warnings(nodes), *self._login_warnings(nodes), *expiry)
+        of_cluster = *self._quorum_warnings(nodes), *self._address_warnings(nodes)
+        return (*dict.fromkeys(of_settings), *of_cluster, *self._login_warnings(nodes), *expiry)
 
     def _inventory_warnings(self) -> Iterator[str]:
         """Yield the settings that the installation writes and the inventory lacks."""
@@ -489,6 +494,19 @@ class _Site:
         for node in nodes:
             if not node.vote_listener and self._lacks_vote(node.host, roles_in(node.settings)):
                 yield f"{node.host.name} is not a quorum voter yet: restart the node, then repeat this command"
+
+    def _login_mechanism(self) -> str | None:
+        """Return the SASL mechanism of the operator's login. A new secured cluster's login does not exist yet."""
+        access = self._session.connection_settings.access
+        if access is not None and access.login is not None:
+            return access.login.mechanism
+        return "SCRAM-SHA-512" if self._is_secured and not self._has_own_login() else None
+
+    def _address_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
+        membership = self._membership
+        if membership is not None and membership.quorum is not None:
+            yield from moved_id_warnings(nodes, membership, self._topics)
+        yield from moved_controller_warnings(nodes, self._members)
 
     def _has_own_login(self) -> bool:
         context, login = inventory_context(self._session), str(self.security.login)

@@ -10,6 +10,7 @@ from logctl.admin.remote.machines import install, observe_machines, restore, uni
 from logctl.admin.remote.programs import observe_programs, replace_program
 from logctl.admin.remote.removal import checked_removal
 from logctl.admin.remote.services import observe_services, restart_service
+from logctl.admin.remote.stopping import stop_unit
 from logctl.admin.remote.units import disable_unit, observe_units, set_unit_aside, start_units
 
 SERVICE_KIND: Final = ResourceKind(
@@ -38,7 +39,7 @@ MACHINE_KIND: Final = ResourceKind(
 )
 UNIT_KIND: Final = ResourceKind(
     "unit",
-    actions=(start_units, disable_unit, set_unit_aside),
+    actions=(start_units, stop_unit, disable_unit, set_unit_aside),
     observe=observe_units,
     consequences=(departure_consequences,),
     shown_by="node logs",

@@ -6,7 +6,8 @@ from collections.abc import Collection, Mapping
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
-from logctl.common.errors import LogctlError, Unreachable
+from logctl.admin.nodes.rolling import rolling_facts
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 
 
 def lost_machines(
@@ -22,3 +23,15 @@ def lost_machines(
             )
             lost.add(name)
     return lost
+
+
+def lost_among(session: Session, hosts: Mapping[str, RemoteHost], failures: Mapping[str, LogctlError]) -> set[str]:
+    """Return the unreachable machines of removed nodes; none if the cluster does not report its members."""
+    if not failures:
+        return set()
+    session.deadline.renew()
+    try:
+        members = rolling_facts(session.cluster, session.deadline).members
+    except (Unreachable, DeadlineExceeded, AccessDenied):
+        return set()
+    return lost_machines(session, hosts, failures, members)

@@ -458,7 +458,10 @@ def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcome
     with machines_of(session) as nodes:
         _restore(nodes, nodes.hosts[name], arguments)
     session.deadline.renew()
-    return _outcome(name, _restored_text(name))
+    sentence = _restored_text(name)
+    if (arguments["previous"] or {}).get("service") == "active":
+        sentence += f"; the node keeps the settings that it started with until `logctl node restart {name}`"
+    return _outcome(name, sentence)
 
 
 def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: RestoreArguments) -> None:

@@ -76,9 +76,21 @@ def _controller_name(settings: Settings) -> str:
     return next(iter(entries_of(settings.get("controller.listener.names", "").upper())), "CONTROLLER")
 
 
-def _advertised(host: RemoteHost, settings: Settings) -> list[NodeListener]:
+def advertised_listeners(host: RemoteHost, settings: Settings) -> list[NodeListener]:
     named = {listener.name: listener for listener in _parsed(entries_of(settings.get("advertised.listeners", "")))}
     return [_reachable(named.get(listener.name, listener), host) for listener in listeners_in(settings)]
+
+
+def may_advertise(settings: Settings, host: str, port: int) -> bool:
+    """Return whether a broker with these settings can register this address. A listener without a host gets a name of
+    its machine, and variables and port 0 are resolved at the start, so those match any value."""
+    stated = settings.get("advertised.listeners", "")
+    listeners = (*_parsed(entries_of(stated)), *listeners_in(settings))
+    if not listeners or "${" in stated + settings.get("listeners", ""):
+        return True
+    hosts = ("", *_WILDCARDS, host.strip("[]").lower())
+    effective = {listener.name: listener for listener in reversed(listeners)}
+    return any(listener.host.lower() in hosts and listener.port in (0, port) for listener in effective.values())
 
 
 def _reachable(listener: NodeListener, host: RemoteHost) -> NodeListener:
@@ -88,7 +100,7 @@ def _reachable(listener: NodeListener, host: RemoteHost) -> NodeListener:
 def controller_listener(host: RemoteHost, settings: Settings) -> NodeListener:
     """The address at which other nodes reach this controller. Raises UsageError."""
     name = _controller_name(settings)
-    found = next((listener for listener in _advertised(host, settings) if listener.name == name), None)
+    found = next((listener for listener in advertised_listeners(host, settings) if listener.name == name), None)
     if found is None:
         hint = f"add {name}://HOST:PORT to the node's `listeners`"
         raise UsageError(f"{host.name} is a controller, but has no listener {name}", hint)
@@ -98,7 +110,7 @@ def controller_listener(host: RemoteHost, settings: Settings) -> NodeListener:
 def client_listener(host: RemoteHost, settings: Settings) -> NodeListener | None:
     """The first advertised address for clients; None for a node that is no broker."""
     names = _controller_name(settings), "INTERNAL"
-    return next((listener for listener in _advertised(host, settings) if listener.name not in names), None)
+    return next((listener for listener in advertised_listeners(host, settings) if listener.name not in names), None)
 
 
 def local_listeners(settings: Settings) -> list[NodeListener]:
@@ -129,7 +141,9 @@ def tls_listeners(settings: Settings) -> list[NodeListener]:
 def host_names(host: RemoteHost, settings: Settings) -> list[str]:
     """The names and addresses that the node's certificate must be valid for."""
     bound = (_reachable(listener, host) for listener in listeners_in(settings))
-    return list(dict.fromkeys([host.host, *(listener.host for listener in (*_advertised(host, settings), *bound))]))
+    return list(
+        dict.fromkeys([host.host, *(listener.host for listener in (*advertised_listeners(host, settings), *bound))])
+    )
 
 
 # -- a new node --------------------------------------------------------------------------------------------------------
@@ -200,7 +214,7 @@ def _listener_settings(
     settings = {"listeners": ",".join(map(str, listeners))}
     if "advertised.listeners" in present or any(listener.host in _WILDCARDS for listener in listeners):
         before = set(listeners_in(present)) if "advertised.listeners" in present else set()
-        kept = {listener.name: listener for listener in _advertised(host, present)}
+        kept = {listener.name: listener for listener in advertised_listeners(host, present)}
         advertised = (kept[item.name] if item in before else _reachable(item, host) for item in listeners)
         settings["advertised.listeners"] = ",".join(map(str, advertised))
     mapped = protocols_of(present)

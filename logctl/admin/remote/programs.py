@@ -41,6 +41,7 @@ from logctl.admin.remote.machines import (
 from logctl.admin.remote.node_checks import lost_and_found
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named
 from logctl.admin.remote.survey import survey_of
@@ -438,7 +439,8 @@ def _replacing(session: Session, wanted: NodeProgram, data: bytes | None, argume
             deadline.renew()
         service = _ReplacedService(nodes, host, arguments, data)
         try:
-            outcomes = yield from or_put_back(step(service), service.put_back, arguments, deadline)
+            with on_own_machine(session, nodes, host):
+                outcomes = yield from or_put_back(step(service), service.put_back, arguments, deadline)
         except OperationFailed:
             _tidy_up(session, nodes, host)
             raise

@@ -25,10 +25,10 @@ from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.rolling import RollingOptions, rolling_facts
+from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.file_edits import unit_entries
 from logctl.admin.remote.install_request import inventory_context
-from logctl.admin.remote.lost_machines import lost_machines
+from logctl.admin.remote.lost_machines import lost_among
 from logctl.admin.remote.machines import machines_of, observe_each, query_machine, write_secret
 from logctl.admin.remote.node_files import EngineFlags, places_of
 from logctl.admin.remote.node_settings import host_names, is_secured, tls_listeners
@@ -38,7 +38,7 @@ from logctl.admin.remote.services import host_named, inventory_nodes, service_ru
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
 from logctl.client.deadline import Backoff, Deadline
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 _KIND: Final = "certificate"
 _QUERY_S: Final = 60.0
@@ -76,7 +76,7 @@ class RenewalRequest(NamedTuple):
         security = SiteSecurity(str(context.cluster_id), self.ca and os.path.abspath(os.path.expanduser(self.ca)))
         with machines_of(session) as nodes:
             found = survey(nodes, chosen)
-            lost = set() if self.nodes else _lost(session, hosts, found.failures)
+            lost = set() if self.nodes else lost_among(session, hosts, found.failures)
             for name, failure in found.failures.items():
                 if name not in lost:
                     raise failure
@@ -100,18 +100,6 @@ class RenewalRequest(NamedTuple):
                 "then restart each node's systemd unit"
             )
             raise
-
-
-def _lost(session: Session, hosts: Mapping[str, RemoteHost], failures: Mapping[str, LogctlError]) -> set[str]:
-    """Return the unreachable machines of removed nodes; none if the cluster does not report its members."""
-    if not failures:
-        return set()
-    session.deadline.renew()
-    try:
-        members = rolling_facts(session.cluster, session.deadline).members
-    except (Unreachable, DeadlineExceeded, AccessDenied):
-        return set()
-    return lost_machines(session, hosts, failures, members)
 
 
 def _refuse_unsecured(machines: Mapping[str, MachineSurvey]) -> None:

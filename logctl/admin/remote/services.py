@@ -22,9 +22,11 @@ from logctl.admin.remote.events import last_event, refuse_failure
 from logctl.admin.remote.expected_change import ExpectedChange, is_repetition, remember_change, verify_change
 from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.identity import verify_identity
+from logctl.admin.remote.login_checks import with_way_back
 from logctl.admin.remote.lost_machines import lost_machines
 from logctl.admin.remote.machines import machines_of, observe_each
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.survey import decommissioned, survey
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
@@ -156,7 +158,8 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
         )
     hosts = inventory(session.context)[1]
     chosen = [hosts[name] for name in select(hosts, names)]
-    facts = rolling_facts(session.cluster, session.deadline)
+    with with_way_back(session):
+        facts = rolling_facts(session.cluster, session.deadline)
     chosen = _members(chosen, facts, are_named=bool(names))
     with machines_of(session) as nodes:
         chosen = _in_use(session, nodes, chosen, facts, are_named=bool(names))
@@ -253,7 +256,7 @@ def restart_service(session: Session, arguments: RestartServiceArguments, dry: b
 def _restarting(session: Session, arguments: RestartServiceArguments) -> RunningAction:
     name, since = arguments["node"], arguments["since"]
     resource, expected = _resource(name, since), arguments.get("expected")
-    with machines_of(session) as nodes:
+    with machines_of(session) as nodes, on_own_machine(session, nodes, host_named(nodes, name)):
         if not expected:
             plain = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
             return (yield from rolled(session.cluster, resource, plain, arguments, session.deadline))

@@ -24,6 +24,7 @@ from logctl.admin.remote.machines import machines_of, query_machine, run_script
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.node_settings import roles_in
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import host_named, service_run
 from logctl.admin.remote.survey import MachineSurvey, decommissioned, refuse_other_service, survey_of
@@ -140,7 +141,8 @@ def _starting(session: Session, names: Sequence[str]) -> RunningAction:
             yield Progressed("node", number, len(started))
             host = nodes.hosts[name]
             with _failure_in(outcomes, name):
-                _wait_until_joined(session, nodes, host, is_broker)
+                with on_own_machine(session, nodes, host):
+                    _wait_until_joined(session, nodes, host, is_broker)
                 outcomes.sentences[unit_of(name)] = (
                     f"node {host.node_id} on {name} is running and has joined the cluster"
                 )

@@ -108,9 +108,23 @@ def list_command(
 ) -> View:
     """List certificates in PEM files, earliest expiry first.
 
+    If the default folder does not exist and the context in use lists machines, the CA of `logctl node install --secure`
+    and the nodes' certificates are listed. The machines are read over SSH.
+
     \b
     Example:
       logctl tls list /etc/logctl/tls
     """
 
-    return LISTED.view(certificate_rows(paths or [local_nodes.data_home() / "tls"]))
+    from logctl.admin.contexts.inventory import listing_context
+    from logctl.admin.contexts.target import chosen_target
+
+    if paths:
+        return LISTED.view(certificate_rows(paths))
+    folder = local_nodes.data_home() / "tls"
+    if not folder.exists() and (context := listing_context(chosen_target())):
+        from logctl.admin.remote.site_certificates import site_certificates
+        from logctl.cli.shell.prompts import ask_unseen
+
+        return site_certificates(context, ask_unseen)
+    return LISTED.view(certificate_rows([folder]))

@@ -29,10 +29,10 @@ from logctl.cli.local.up import (
 from logctl.cli.node.join import join_command
 from logctl.cli.node.remote import exec_command, logs_command, ssh_check_command
 from logctl.cli.node.start import start_local
+from logctl.cli.node.stop import stop_nodes
 from logctl.cli.shell.command import StartingOptions, local_listing, starting
 from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.registered import add_changes, add_reads
-from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.common.unused_options import warn_of_unused
@@ -50,7 +50,7 @@ node_app.command("join")(join_command)
 node_app.command("ssh-check")(ssh_check_command)
 node_app.command("exec")(exec_command)
 node_app.command("logs")(logs_command)
-add_changes(node_app, "node", own=("start",))
+add_changes(node_app, "node", own=("start", "stop"))
 
 Config = Annotated[
     Path | None,
@@ -207,21 +207,35 @@ def _is_apache(flags: StartFlags) -> bool:
 
 
 @node_app.command()
+@starting
 def stop(
-    nodes: Annotated[list[int], typer.Argument(metavar="NODE...", help="Ids of the local nodes to stop.")],
+    options: StartingOptions,
+    nodes: Annotated[
+        list[str], typer.Argument(metavar="NODE...", help="Ids of the nodes, or names of their machines.")
+    ],
     data: Data = None,
-    timeout: Annotated[str, typer.Option(metavar="DURATION", help="How long to wait for the nodes to stop.")] = "60s",
-) -> None:
-    """Stop some nodes of a data folder gracefully; `logctl down` stops all.
+    blocking: Annotated[
+        bool, typer.Option("--blocking", help="Stop a machine even if partitions or the quorum become unavailable.")
+    ] = False,
+) -> int | None:
+    """Stop some nodes gracefully, here or over SSH; `logctl down` stops all nodes of a data folder.
 
     Replaces kafka-server-stop.
 
+    Details:
+    A machine in the `nodes` list of the context is stopped through its systemd unit, after a preview and the checks of
+    `logctl node restart`. The unit starts again at a boot. A name always means that machine; an id does unless the
+    default data folder has a node with that id and neither -b nor -C is given.
+
+    Local nodes stop at once, without a preview or checks. They are looked up in the folder given with --data, in the
+    data folder of the cluster named with -b or -C, or else in the default data folder.
+
     \b
-    Example:
+    Examples:
+      logctl node stop kafka-2 -C prod
       logctl node stop 2
     """
-    wait_s = parse_timeout_s(timeout)
-    lifecycle.stop((data or local_nodes.data_home()).absolute(), wait_s, TERMINAL, nodes)
+    return stop_nodes(options, nodes, data, blocking=blocking)
 
 
 @node_app.command("format")

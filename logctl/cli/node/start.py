@@ -17,15 +17,15 @@ from logctl.local import known_folders, local_nodes
 from logctl.local.local_cluster import load_layout
 from logctl.local.start_flags import StartFlags
 
-_CLUSTER_FLAGS: Final = frozenset(("bootstrap", "context", "command_config", "properties"))
+CLUSTER_FLAGS: Final = frozenset(("bootstrap", "context", "command_config", "properties"))
 
 
 def start_local(options: StartingOptions, nodes: Sequence[str], data: Path | None, flags: StartFlags) -> int | None:
     """Start the nodes; returns the exit code of the change, if the start was one."""
     has_names = not all(node.removeprefix("-").isdecimal() for node in nodes)
     node_ids = _ids_of_machines(options, nodes, data) if has_names else list(map(int, nodes))
-    names_cluster = has_names or not options.typed.isdisjoint(_CLUSTER_FLAGS)
-    folder = data.absolute() if data else None if names_cluster else _default_folder(node_ids)
+    names_cluster = has_names or not options.typed.isdisjoint(CLUSTER_FLAGS)
+    folder = data.absolute() if data else None if names_cluster else default_folder(node_ids)
     if folder is not None:
         require_posix("a local node")
     if folder is not None and len(node_ids) == 1 and options.typed <= {"trace"}:
@@ -55,7 +55,7 @@ def _ids_of_machines(options: StartingOptions, names: Sequence[str], data: Path 
     return [int(host.node_id or 0) for host in chosen]
 
 
-def _default_folder(node_ids: Sequence[int]) -> Path | None:
+def default_folder(node_ids: Sequence[int]) -> Path | None:
     """The default data folder, if it holds one of the nodes, also with an emptied directory."""
 
     folder = local_nodes.data_home().absolute()

@@ -132,7 +132,7 @@ LEFT_OUT = {
     "changes processes or machines": (
         "node start", "node restart", "node decommission", "node switch-engine", "node upgrade", "node secure",
         "node install", "node renew-certificates", "cluster quorum-add", "cluster quorum-remove",
-        "cluster quorum-recover",
+        "cluster quorum-recover", "node stop",
     ),
     "changes what the cluster can do in later runs": (
         "cluster feature-upgrade", "cluster feature-downgrade", "cluster feature-disable", "audit",

@@ -1,0 +1,80 @@
+"""`logctl node stop NODE...`: directly for local nodes, and as a change for the machines of an inventory."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from logctl.admin.changes.registry import find
+from logctl.cli.local.terminal import TERMINAL
+from logctl.cli.node.start import CLUSTER_FLAGS, default_folder
+from logctl.cli.shell.command import StartingOptions
+from logctl.cli.shell.output import warn
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import Declined, UsageError
+from logctl.common.system.posix_only import require_posix
+from logctl.common.unused_options import warn_of_unused
+from logctl.local import lifecycle, local_nodes
+
+
+def stop_nodes(options: StartingOptions, nodes: Sequence[str], data: Path | None, *, blocking: bool) -> int | None:
+    """Stop the nodes; returns the exit code of the change, if the stop was one."""
+    if options.plan_file is not None:
+        given = {"NODE": True, "--data": data, "--blocking": blocking}
+        warn_of_unused(warn, "with --plan: the file alone says what is changed", given)
+        return _stop_in_cluster(options, nodes, (), data, blocking)
+    has_names = not all(node.removeprefix("-").isdecimal() for node in nodes)
+    if has_names and data is not None:
+        raise UsageError(f"{' '.join(nodes)!r} is not a list of node ids", "with --data, give each node id as a number")
+    node_ids = [] if has_names else list(map(int, nodes))
+    names_cluster = not options.typed.isdisjoint(CLUSTER_FLAGS)
+    if node_ids and not names_cluster and (data or not _are_machines(options, node_ids)):
+        _stop_local(options, (data or local_nodes.data_home()).absolute(), node_ids)
+        return None
+    return _stop_in_cluster(options, nodes, node_ids, data, blocking)
+
+
+def _are_machines(options: StartingOptions, node_ids: Sequence[int]) -> bool:
+    """Return whether the context in use lists one of the ids, and the default data folder has none of them."""
+    from logctl.admin.contexts.inventory import listing_context, node_hosts
+
+    if default_folder(node_ids) is not None:
+        return False
+    return any(host.node_id in node_ids for host in node_hosts(listing_context(options.common.target)))
+
+
+def _stop_in_cluster(
+    options: StartingOptions, nodes: Sequence[str], node_ids: Sequence[int], data: Path | None, blocking: bool
+) -> int | None:
+    from logctl.admin.contexts.inventory import node_hosts
+    from logctl.admin.nodes.local_node import local_nodes_of
+    from logctl.cli.shell.change import carry_out_file, change
+    from logctl.cli.shell.session import connected
+
+    target, timeout, flags = options.common
+    with connected(target, timeout) as session:
+        if options.plan_file is not None:
+            return carry_out_file(session, options.plan_file, flags)
+        context = session.connection_settings.context if node_ids else None
+        if not node_ids or (data is None and node_hosts(context)):
+            return change(session, find("node", "stop").operation({"nodes": nodes, "blocking": blocking}), flags)
+        here = local_nodes_of(session, str(data) if data else None, node_ids)
+    folders = {node_id: Path(here[node_id].log_dir).parent for node_id in node_ids}
+    if context is not None and context.guard != "none":
+        raise Declined(
+            f"context {context.name} has the guard {context.guard}, but local nodes stop without a confirmation",
+            f"name the data folder in place of the context: --data {folders[node_ids[0]]}",
+        )
+    for folder in dict.fromkeys(folders.values()):
+        _stop_local(options, folder, [node_id for node_id in folders if folders[node_id] == folder])
+    return None
+
+
+def _stop_local(options: StartingOptions, folder: Path, node_ids: Sequence[int]) -> None:
+    require_posix("`logctl node stop`")
+    if options.typed - CLUSTER_FLAGS - {"trace", "yes", "execute"}:
+        raise UsageError(
+            "local nodes stop without a preview, so options such as --dry-run and -o do not apply",
+            "leave out those options",
+        )
+    lifecycle.stop(folder, parse_timeout_s(options.common.timeout), TERMINAL, node_ids)
