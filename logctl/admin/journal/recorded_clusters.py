@@ -43,7 +43,8 @@ def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callab
 
     alike = [record for record in records if is_reached_alike(record)]
     # The recovery of a copied folder is recorded with the copy's id, but with the addresses of its original.
-    witnesses = sorted(alike[::-1], key=lambda record: getattr(record, "recovers_quorum", False))
+    newest_first = alike[::-1]
+    witnesses = sorted(newest_first, key=lambda record: getattr(record, "recovers_quorum", False))
     shared_id = next((record.cluster_id for record in records if record.is_foreign and record.cluster_id), None)
     known_ids = (shared_id, context.cluster_id if context else None, *(record.cluster_id for record in witnesses))
     cluster_id = next(filter(None, known_ids), None) or (read_id() if records and not alike else None)
