@@ -16,11 +16,11 @@ import os
 import signal
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Final, Protocol
 
-from logctl.common.errors import Declined
+from logctl.common.errors import Declined, OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.local import folder_copies, local_nodes
 from logctl.local.lost_nodes import lost_nodes
@@ -85,8 +85,9 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
         if flags.node_id is None:
             on_ready(ReadyNodes())
         return
-    make_folder(folder)
-    folder_copies.note_location(folder)
+    with suppress(OperationFailed):  # the start reports a folder that cannot be written
+        make_folder(folder)
+        folder_copies.note_location(folder)
     if plan.run_in_foreground is not None and not plan.detach:
         plan.run_in_foreground(on_ready)
         return

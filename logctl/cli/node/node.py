@@ -349,7 +349,7 @@ class LocalNodeItem(TypedDict):
     node_id: int
     cluster_id: str
     log_dir: str
-    state: Annotated[str, "state of the node: starting, running, stopping, stopped or died"]
+    state: Annotated[str, "state of the node: starting, running, offline, stopping, stopped or died"]
     pid: int | None
     addresses: Annotated[
         list[str], "addresses of the node, as host:port; for a controller-only node, its quorum address"
