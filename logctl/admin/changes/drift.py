@@ -48,7 +48,7 @@ class Difference(NamedTuple):
     """The file has changed too since the last apply."""
     is_chosen: bool = False
     """--revert-drift names the resource."""
-    needs_delete: bool = False
-    """The field was added, and only --delete removes the field."""
+    is_added: bool = False
+    """The field was added, and the apply leaves the field alone."""
     is_unlisted: bool = False
     """The field was added to a declaration without a list of fields, so not even --delete removes the field."""

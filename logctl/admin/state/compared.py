@@ -100,6 +100,7 @@ def undeclared_resources(
         entry: dict[str, Any] = thing._asdict() if isinstance(thing, Rule) else {"name": name}
         if section == "topics":
             present = _topic_values(snapshot.topics[name], temporary)
+            entry |= {field: int(count) for field in COUNTS if (count := present.get(field))}
             entry["configs"] = {key: value for key, value in present.items() if key not in (EXISTENCE, *COUNTS)}
         elif section == "quotas":
             subject, limits = subjects[name]

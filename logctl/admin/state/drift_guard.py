@@ -31,6 +31,7 @@ _RETENTION: Final = ("retention.ms", "retention.bytes", "cleanup.policy", TOPIC_
 def read_last_applied(session: Session, on_drift: str | None, *, prunes: bool = False) -> LastApplied | None:
     """Return None if the values cannot be read. Raises OperationFailed if the operator's choice depends on them."""
     cluster = session.cluster if session.cluster.cluster_id else identified_cluster(session)
+    protects = on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
     try:
         if (outage := APPLIED.outage(cluster)) and not isinstance(outage, AccessDenied):
             raise OperationFailed(outage.message)
@@ -40,14 +41,16 @@ def read_last_applied(session: Session, on_drift: str | None, *, prunes: bool = 
             message = f"what the files once declared is unknown without the last applied values: {error.with_hint()}"
             raise OperationFailed(message, "repeat the command when they can be read, or leave out --prune") from None
         message = f"edits and drift cannot be separated without the last applied values: {error.with_hint()}"
-        if on_drift in (OnDrift.KEEP, OnDrift.REFUSE):
+        if protects:
             raise OperationFailed(
                 message, "repeat the command when they can be read, or add --on-drift revert"
             ) from None
         cluster.warn_operator(message)
         return None
     unshared = {entry.name for entry, by in stored if by is None} if not outage and is_shared(cluster) else set()
-    return LastApplied(newest_entries(stored), partial(Authors, session), unshared)
+    return LastApplied(
+        newest_entries(stored), partial(Authors, session), unshared, keeps_unrecorded=protects and is_shared(cluster)
+    )
 
 
 def _with_drift_warnings(plan: Plan, session: Session) -> Plan:

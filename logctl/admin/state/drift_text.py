@@ -18,6 +18,8 @@ from logctl.common.errors import Declined
 from logctl.common.patterns import matches
 from logctl.common.system.shell_words import quote
 
+REVERTIBLE_ADDITIONS: Final = ("topic", "quota", "user")
+"""The kinds of which --revert-drift removes an added field. Services plan before the drift is known."""
 _SHOWN: Final = 20
 _FOREIGN_SETTINGS: Final = {STRIMZI: "`spec.config`", TOPICCTL: "`spec.settings`"}
 _SECTIONS: Final = {"topic": "`configs`", "quota": "`limits`", "user": "`mechanisms`"}
@@ -69,10 +71,8 @@ def kept_warning(drift: Difference) -> Consequence:
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
     elif is_dropped:
         advice = f"to remove it all the same, add {option}"
-    elif drift.is_unlisted:
+    elif drift.is_added and drift.resource.kind not in REVERTIBLE_ADDITIONS:
         advice = f"to adopt it, {_adoption(drift)}"
-    elif drift.needs_delete:
-        advice = f"to adopt it, {_adoption(drift)}; to revert it, add --delete {option}"
     else:
         advice = f"to adopt it, {_adoption(drift)}; to revert it, add {option}"
     return warning("drift-kept", message, advice, **_fields(drift))._replace(urgency=Urgency.LAST)
@@ -101,7 +101,8 @@ def with_chosen_reverts(drift: Iterable[Difference], patterns: Sequence[str]) ->
     wildcards = [pattern for pattern in patterns if pattern not in exact]
 
     def is_chosen(entry: Difference) -> bool:
-        return not entry.needs_delete and any(name in exact or matches(name, wildcards) for name in _names(entry))
+        is_revertible = not entry.is_added or entry.resource.kind in REVERTIBLE_ADDITIONS
+        return is_revertible and any(name in exact or matches(name, wildcards) for name in _names(entry))
 
     return tuple(entry._replace(is_chosen=is_chosen(entry)) for entry in drift)
 
@@ -113,7 +114,7 @@ def unused_reverts(drift: Sequence[Difference], patterns: Sequence[str]) -> Iter
         if not any(matches(name, [pattern]) for name in names):
             yield (
                 f"--revert-drift {pattern} matches no drift that the plan can revert; name a resource such as "
-                "topic/orders, and add --delete for a setting or a resource that was added"
+                "topic/orders, and add --delete for a resource that was added"
             )
 
 

@@ -127,6 +127,9 @@ class ApplyState(NamedTuple):
         resources = self._compared(parts, snapshot)
         removals, was_applied = self.declared.removals, self.ownership.was_applied
         comparison = Comparison(self.last_applied, resources, snapshot.types, removals, was_applied=was_applied)
+        if self.reverts and not removals.reverted_fields and (added := self._chosen_additions(comparison)):
+            declared = self.declared._replace(removals=removals._replace(reverted_fields=added))
+            return self._replace(declared=declared).plan(snapshot)
         keeps = self.on_drift == OnDrift.KEEP
         drift = with_chosen_reverts(comparison.drift(with_added=keeps), self.reverts)
         kept = [difference for difference in drift if keeps and not difference.is_chosen]
@@ -162,6 +165,14 @@ class ApplyState(NamedTuple):
         if plan.steps and self.last_applied.commits.missing:
             files = self._of_outdated_checkout(files, self.last_applied)
         return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
+
+    def _chosen_additions(self, comparison: Comparison) -> dict[str, list[str]]:
+        """Return the added fields of the resources that --revert-drift names."""
+        added: dict[str, list[str]] = {}
+        for difference in with_chosen_reverts(comparison.drift(with_added=True), self.reverts):
+            if difference.is_added and difference.is_chosen:
+                added.setdefault(applied_name(difference.resource), []).append(difference.field)
+        return added
 
     def _compared(self, parts: Sequence[KindPlan], snapshot: Snapshot) -> list[Compared]:
         """Return the declared resources, and the undeclared resources that the parts remove."""

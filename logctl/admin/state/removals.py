@@ -19,10 +19,13 @@ class Removals(NamedTuple):
     """The settings, limits and mechanisms that the files once declared for the resources that they still declare."""
     holder: Callable[[str], str] = lambda name: ""
     """Returns which other file declares an undeclared resource, as a clause; else ''."""
+    reverted_fields: Mapping[str, Collection[str]] = {}
+    """The fields that were added outside the files, and that --revert-drift removes."""
 
     def was_declared(self, name: str, field: str) -> bool:
         return field in self.earlier_fields.get(name, ())
 
     def removes_field(self, name: str, field: str, *, is_complete: bool) -> bool:
         """Whether the apply removes a field that a declaration lacks. `is_complete`: the declaration lists fields."""
-        return (self.deletes and is_complete) or (self.prunes and self.was_declared(name, field))
+        is_pruned = self.prunes and self.was_declared(name, field)
+        return is_pruned or (self.deletes and is_complete) or field in self.reverted_fields.get(name, ())

@@ -5,8 +5,9 @@ Theory of operation
 A field whose present value differs from the file is an *edit* if the cluster still has the last applied value, and
 otherwise *drift*, whichever tool made it and whether or not the file has changed too.
 
-The first apply of a resource records all of its settings, declared or not, so it sees only edits. From then on, a
-setting that the record lacks was not set. A resource that no apply has recorded and no file declares is drift.
+The first apply of a resource records all of its settings, declared or not, so it sees only edits, except for a
+shorter retention where `keeps_unrecorded` holds. From then on, a setting that the record lacks was not set. A resource
+that no apply has recorded and no file declares is drift.
 
 An apply stores its values before its first step, with the values that it replaces as `unconfirmed`. After a kill, both
 count as applied. A successful apply drops the unconfirmed values.
@@ -22,9 +23,10 @@ from typing import NamedTuple
 
 import yaml
 
-from logctl.admin.changes.config_values import Types
+from logctl.admin.changes.config_values import Types, as_integer
 from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Author, Difference
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.configs.losses import LIMITS, POLICY
 from logctl.admin.journal.applied import Applied, Values, applied_name
 from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.journal.shapes import prose
@@ -45,6 +47,8 @@ class LastApplied(NamedTuple):
     """The entries that only this machine has, although the cluster is shared."""
     checkout: Checkout = Checkout()
     commits: Commits = Commits()
+    keeps_unrecorded: bool = False
+    """The operator protects hotfixes, and the record is the team's, so a first declaration lowers no retention."""
 
 
 class Comparison:
@@ -73,7 +77,7 @@ class Comparison:
                     continue
                 difference = difference._replace(
                     is_edited=self._is_edited(compared, difference),
-                    needs_delete=stays,
+                    is_added=stays,
                     is_unlisted=stays and not compared.is_complete,
                 )
                 is_unmerged = self._is_unmerged(compared, difference)
@@ -139,6 +143,8 @@ class Comparison:
     def _is_unmerged(self, compared: Compared, difference: Difference) -> bool:
         """Whether an apply from outside the default branch has replaced the value that was declared before."""
         marks, field = self._marks(compared), difference.field
+        if field in marks and self._last.checkout.differs and self._is_edited(compared, difference):
+            return False  # this working copy has changed the field too
         return field in marks and not is_same(field, stored_value(field, difference.present), marks[field], self._types)
 
     def _differences(self, compared: Compared) -> Iterator[Difference]:
@@ -180,7 +186,7 @@ class Comparison:
     def _is_unrecorded_drift(self, compared: Compared, difference: Difference, entry: Applied | None) -> bool:
         """Decide about a field that no apply has recorded. Its first declaration is an edit, unless release 0.6.0 would
         protect the present value."""
-        if not compared.declared:
+        if not compared.declared or (self._last.keeps_unrecorded and _may_delete_records(difference)):
             return True
         if (entry and entry.owner) or self._was_applied or not self._authors:
             return False
@@ -232,6 +238,16 @@ class Comparison:
             else:
                 unconfirmed[field] = present
         return {field: value for field, value in values.items() if value is not None}, unconfirmed
+
+
+def _may_delete_records(difference: Difference) -> bool:
+    """Whether the declared value replaces a topic's own cleanup policy, or lowers the topic's own retention."""
+    if difference.resource.kind != "topic" or difference.present is None or difference.declared is None:
+        return False
+    if difference.field not in LIMITS:
+        return difference.field == POLICY
+    present, declared = as_integer(difference.present) or 0, as_integer(difference.declared) or 0
+    return declared >= 0 and (present < 0 or declared < present)
 
 
 def _with_author(difference: Difference, record: JournalledPlan | None, *, may_be_apply: bool = False) -> Difference:

@@ -148,7 +148,9 @@ def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot
     if wanted.partitions is not None and wanted.partitions > len(topic.partitions):
         part.given.append(AddPartitions(topic.name, wanted.partitions, start_groups=state.start_groups).plan(snapshot))
     record, is_complete = f"topic/{topic.name}", wanted.configs is not None
-    if not is_complete and any(state.declared.removals.was_declared(record, name) for name in topic.configs or ()):
+    removals = state.declared.removals
+    has_dropped_settings = any(removals.was_declared(record, name) for name in topic.configs or ())
+    if not is_complete and (has_dropped_settings or record in removals.reverted_fields):
         wanted = wanted._replace(configs={})
     wanted = _with_temporary_values(wanted, topic, state.temporary, snapshot.types, part)
     if wanted.configs is None:

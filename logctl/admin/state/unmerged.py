@@ -6,7 +6,8 @@ An apply whose files differ from the repository's default branch marks each fiel
 value that was declared before. Existence is such a field, and a removed resource keeps its record for the mark.
 
 An apply whose files are not known to differ takes a marked value for drift, unless the same operator made the mark, or
-the default branch has since had the files that made the mark. Agreement or a revert clears the mark. An apply whose
+the default branch has since had the files that made the mark. Agreement or a revert clears the mark. Marks also bind an
+apply from a colleague's edited working copy, for the fields that the colleague has not changed. Any other apply whose
 files differ ignores all marks, so a job that deploys another branch or rendered files sees only edits.
 """
 
@@ -43,6 +44,8 @@ class Checkout(NamedTuple):
     versions: tuple[str, ...] = ()
     """If the files differ: the ids of the default branch's commit, and of the contents that differ."""
     was_merged: Callable[[tuple[str, ...]], bool] = lambda versions: False
+    is_edited: bool = False
+    """Files that git tracks differ from the checkout's own commit."""
 
     @property
     def differs(self) -> bool:
@@ -50,20 +53,24 @@ class Checkout(NamedTuple):
 
     def binding_marks(self, entry: Applied | None) -> Values:
         """Return the marks that make a value drift for this command."""
-        if entry is None or not entry.unmerged or self.differs or entry.unmerged_by == self.operator:
+        is_other_deployment = self.differs and not self.is_edited
+        if entry is None or not entry.unmerged or is_other_deployment or entry.unmerged_by == self.operator:
             return {}
         return {} if self.was_merged(tuple(entry.unmerged_versions)) else entry.unmerged
 
     def marked(self, old: Applied, new: Applied, drift: Collection[str]) -> Applied:
         """Return a declared resource's new record with its marks. `drift`: the fields whose drift stays."""
+        binding = self.binding_marks(old)
+        kept = {field: binding[field] for field in binding if field in drift or EXISTENCE in drift}
         if not self.differs:
-            marks = self.binding_marks(old)
-            return _with_marks(new, {field: marks[field] for field in marks if field in drift or EXISTENCE in drift})
+            return _with_marks(new, kept)
         before, after = _declared_values(old), _declared_values(new)
         changed = {field: before.get(field) for field in (*before, *after) if before.get(field) != after.get(field)}
         if not changed:
             return new
         marks = {**changed, **old.unmerged}
+        if kept:
+            return _with_marks(new, marks)  # the colleague stays their author
         return _with_marks(
             self._signed(new), {field: marks[field] for field in marks if marks[field] != after.get(field)}
         )
@@ -101,7 +108,8 @@ def read_checkout(locations: FileLocations) -> Checkout:
         if commit := default_commit(folder):
             branches[folder] = commit
             versions = versions or _differing_versions(folder, commit, locations)
-    return Checkout(_operator(), versions, cache(partial(_was_merged, branches)))
+    changes = (git_output(folder, "diff", "--name-only", "HEAD", "--", ".") for folder in branches)
+    return Checkout(_operator(), versions, cache(partial(_was_merged, branches)), bool(versions) and any(changes))
 
 
 def _operator() -> str:

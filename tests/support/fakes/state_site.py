@@ -22,6 +22,7 @@ def planned(
     declared = load_state(paths, deletes=deletes, prunes=prunes, parameters=parameters)
     locations = FileLocations(paths, declared.files, parameters or {})
     ownership, last = Ownership(declared, entries, locations, take_over), LastApplied(entries)
+    last = last._replace(keeps_unrecorded=options.pop("keeps_unrecorded", False))
     if operator:
         checkout = read_checkout(locations)._replace(operator=operator)
         last = last._replace(checkout=checkout, commits=read_commits(locations, entries))

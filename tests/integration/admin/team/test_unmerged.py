@@ -122,3 +122,13 @@ def test_an_outdated_checkout_does_not_take_back_merged_changes_unasked(site, is
     plan = site.plan(site.root / "kafka", operator="ada", on_drift=on_drift)
     assert plan.state_files.consequences[0].kind == "outdated-checkout"
     assert bool(plan.unprompted_refusal) == is_refused
+
+
+@pytest.mark.parametrize("hotfix", HOTFIXES.values(), ids=HOTFIXES)
+def test_a_colleagues_working_copy_keeps_a_hotfix_that_it_has_not_edited(site, hotfix):
+    site.run("ada", hotfix)
+    after_hotfix = dict(site.topics), set(site.readers)
+    for _ in range(2):
+        assert len(site.run("bo", {**MAIN, "readers": [*MAIN["readers"], "bo"]}).state_files.drift) == 1
+    assert (site.topics, site.readers - {"bo"}) == after_hotfix
+    assert len(site.run("job", MAIN).state_files.drift) == 2

@@ -7,6 +7,7 @@ import pytest
 from support.fakes.state_site import StateSite, write
 
 from logctl.admin.journal.applied import applied_from
+from logctl.admin.state.drift_text import kept_warning
 from logctl.common.errors import UsageError
 
 RETENTION = "retention.ms"
@@ -307,3 +308,28 @@ def test_entries_as_release_0_7_0_stored_them_are_pruned_and_keep_drift(site):
     site.topics = {"t": {RETENTION: "9", "segment.ms": "2000000"}, "old": {}}
     site.apply(write(A, "shop", {"t": {RETENTION: "1000000"}}).parent, prunes=True)
     assert site.topics == {"t": {RETENTION: "9"}}
+
+
+@pytest.mark.parametrize("configs", [None, {}])
+def test_the_revert_of_an_added_setting_removes_nothing_else(site, configs):
+    site.topics = {"a": {RETENTION: "-1"}, "b": {RETENTION: "-1"}}
+    site.apply(write(A, "shop", {"a": configs, "b": {}}))
+    site.topics["a"]["segment.ms"] = site.topics["b"]["segment.ms"] = "5"
+    advice = [entry.advice for entry in map(kept_warning, site.plan(A).state_files.drift)]
+    assert [text.endswith(f"add --revert-drift topic/{name}") for text, name in zip(advice, "ab", strict=True)] == [
+        1,
+        1,
+    ]
+    site.apply(A, reverts=["topic/a"])
+    assert site.topics == {"a": {RETENTION: "-1"}, "b": {RETENTION: "-1", "segment.ms": "5"}}
+
+
+@pytest.mark.parametrize(
+    ("present", "declared", "expected"),
+    [("60", "10", "60"), ("-1", "10", "-1"), ("60", "90", "90"), ("60", "-1", "-1")],
+)
+def test_a_job_keeps_a_longer_retention_that_no_apply_has_recorded(site, present, declared, expected):
+    site.topics["t"] = {RETENTION: present}
+    for _ in range(2):
+        site.apply(write(A, "shop", {"t": {RETENTION: declared}}), keeps_unrecorded=True)
+    assert site.topics == {"t": {RETENTION: expected}}
