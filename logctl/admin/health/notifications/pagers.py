@@ -6,7 +6,6 @@ a problem's beginning and its end. Any plugin with the arguments `dedup` and `ac
 
 from __future__ import annotations
 
-import sys
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qs
 
@@ -18,13 +17,13 @@ class PagerKind(NamedTuple):
     `rank`: the argument of the URL, and the attribute, that ranks an alert; empty if the service has no ranks.
     `ranks`: the values for a warning and for a critical problem; None if Apprise chooses the values.
     `merges`: a second message with the key of an open alert opens no second alert.
-    `alerts_url`: the plugin's table of addresses, if logctl closes the alert with a request of its own."""
+    `has_alerts_api`: the service has Opsgenie's API, and logctl closes the alert with a request of its own."""
 
     key: str = ""
     rank: str = ""
     ranks: tuple[object, object] | None = None
     merges: bool = True
-    alerts_url: str = ""
+    has_alerts_api: bool = False
 
 
 _OPENS_ONLY: Final = PagerKind(merges=False)
@@ -34,8 +33,8 @@ _KINDS: Final = {
     "NotifyFireHydrant": PagerKind("dedup", "level"),
     "NotifyILert": PagerKind("dedup", "priority", ("low", "high")),
     "NotifyIncidentIO": PagerKind("dedup", "metadata", ({"severity": "warning"}, {"severity": "critical"})),
-    "NotifyJira": PagerKind("alias", "priority", (3, 1), alerts_url="JIRA_API_LOOKUP"),
-    "NotifyOpsgenie": PagerKind("alias", "priority", (3, 1), alerts_url="OPSGENIE_API_LOOKUP"),
+    "NotifyJira": PagerKind("alias", "priority", (3, 1), has_alerts_api=True),
+    "NotifyOpsgenie": PagerKind("alias", "priority", (3, 1), has_alerts_api=True),
     "NotifyOpsiMate": PagerKind("dedup", "severity"),
     "NotifyPagerDuty": PagerKind("dedup", "severity"),
     "NotifyPagerTree": PagerKind("thirdparty", "urgency", ("medium", "critical")),
@@ -78,7 +77,7 @@ class Pager:
     def send(self, notification: Notification, title: str, body: str) -> bool:
         """Open, update or close the notification's alert, and return whether the service accepted the request."""
         service, kind = self._service, self._kind
-        if kind.alerts_url and notification.type == "success":
+        if kind.has_alerts_api and notification.type == "success":
             return self._change("post", notification, "close", {"source": service.app_desc, "note": body})
         if kind.key:
             setattr(service, kind.key, notification.alert)
@@ -93,7 +92,7 @@ class Pager:
         """Raise the priority of an open alert that has become critical, and return False if the service refuses.
         Opsgenie and Jira only count a repeated alert, and keep its first priority."""
         is_critical_update = notification.is_update and notification.type == "failure"
-        if not self._kind.alerts_url or self._has_fixed_rank or not is_critical_update:
+        if not self._kind.has_alerts_api or self._has_fixed_rank or not is_critical_update:
             return True
         return self._change("put", notification, "priority", {"priority": f"P{self._service.priority}"})
 
@@ -102,7 +101,7 @@ class Pager:
         from apprise import NotifyType
 
         service = self._service
-        if self._kind.alerts_url:
+        if self._kind.has_alerts_api:
             service.action = "new"
             service.batch_size = service.default_batch_size  # a second request with the alias would add no responder
         elif hasattr(service, "action"):
@@ -115,10 +114,12 @@ class Pager:
     def _change(self, method: str, notification: Notification, change: str, fields: dict[str, str]) -> bool:
         """Change an alert by its alias. Apprise would name the alert by the id of a request, which finds no alert."""
         import requests
+        from apprise.plugins.jira import JIRA_API_LOOKUP, NotifyJira
+        from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 
         service = self._service
-        alerts = getattr(sys.modules[type(service).__module__], self._kind.alerts_url)[service.region_name]
-        url = f"{alerts}/{notification.alert}/{change}"
+        regions = JIRA_API_LOOKUP if isinstance(service, NotifyJira) else OPSGENIE_API_LOOKUP
+        url = f"{regions[service.region_name]}/{notification.alert}/{change}"
         is_accepted, _ = service._fetch(getattr(requests, method), url, fields, {"identifierType": "alias"})
         return bool(is_accepted)
 
