@@ -48,6 +48,8 @@ class StartFlags(NamedTuple):
     detach: bool = False
     timeout_s: float = 60.0
     """With `detach`: how long the nodes may take to become ready."""
+    yes: bool = False
+    """The topics of a cluster that grows get more replicas without a question."""
 
     def of_apache(self) -> list[str]:
         """Return the given flags that only Apache Kafka has, as they are spelt."""
@@ -131,11 +133,12 @@ def choose(folder: Path, flags: StartFlags) -> StartChoice:
         raise UsageError(
             f"node {running[0].node_id} is already running, so this command cannot change "
             f"{_differences(before, after)}",
-            "leave out the options that differ from those of the running nodes, "
+            "leave out the options that differ from those of the running nodes, change settings without an outage "
+            f"with `logctl node restart --rolling -c NAME=VALUE{local_nodes.data_flag(folder)}`, "
             f"or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
     if after != before and not flags.change_tier:
-        _refuse_other_store(folder, before, after)
+        refuse_other_store(folder, before, after)
     if is_secured(folder):
         make_private(folder)
     return StartChoice(after._replace(port=flags.port or before.port), frozenset(given))
@@ -200,7 +203,7 @@ def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
     return entries
 
 
-def _refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) -> None:
+def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) -> None:
     """Raises Declined if the nodes would lose the store that they may have uploaded to."""
     old, new = store_in(before.of(1)), store_in(after.of(1))
     if old is None or old == new or not _has_used_store(folder, before):

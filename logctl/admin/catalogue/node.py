@@ -11,6 +11,14 @@ from logctl.admin.catalogue.move_arguments import (
     PerBroker,
     ThrottleOrDefault,
 )
+from logctl.admin.catalogue.node_arguments import (
+    Blocking,
+    Data,
+    MachineKafkaHome,
+    NodeTimeout,
+    RollingData,
+    StoredSettings,
+)
 from logctl.admin.catalogue.read_registry import Repeat, SessionFact, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -25,34 +33,6 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.cluster_view import ClusterView
-
-Data = Annotated[
-    str | None,
-    Argument(
-        "Data folder of the local nodes, as given to `logctl up`. Default: the connected cluster's data folder.",
-        "DIR",
-    ),
-]
-Blocking = Annotated[bool, Argument("Restart a node even if that makes partitions unavailable for reads or writes.")]
-NodeTimeout = Annotated[
-    str | None,
-    Argument(
-        "Longest wait for a node to restart, and longest time without progress while its replicas catch up. "
-        "Default: 10m; for `logctl node restart` of local nodes, a given --timeout.",
-        "DURATION",
-    ),
-]
-MachineKafkaHome = Annotated[
-    str | None, Argument("The folder on each remote machine in which Apache Kafka is unpacked.", "DIR")
-]
-RollingData = Annotated[
-    str | None,
-    Argument(
-        "Select the local nodes in this data folder, as given to `logctl up`. Default: the nodes on the machines in "
-        "the `nodes` list of the context in use; without such a list, the connected cluster's nodes on this machine.",
-        "DIR",
-    ),
-]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -325,7 +305,7 @@ def stop(
     return StopRequest(nodes, blocking)
 
 
-@change(actions="restart.node service.restart", risk=Risk.DISRUPTIVE, example={"rolling": True})
+@change(actions="restart.node service.restart settings.store", risk=Risk.DISRUPTIVE, example={"rolling": True})
 def restart(
     nodes: Annotated[
         tuple[str, ...], Argument("Ids of the nodes to restart, or names of their machines.", "NODE")
@@ -348,6 +328,8 @@ def restart(
         Literal["certificate", "version"] | None,
         Argument("Stop at the first node whose certificate, or version, is the same after its restart. Implies --ssh."),
     ] = None,
+    settings: StoredSettings = None,
+    unset: Annotated[tuple[str, ...], Argument("Remove this stored setting.", "NAME")] = (),
 ) -> Unresolved:
     """Restart nodes one at a time, the active controller last, on this machine or over SSH.
 
@@ -355,12 +337,14 @@ def restart(
     without a majority, is refused without --blocking. After an interruption, continue with `logctl audit resume`.
 
     Details:
-    The next node is stopped only after a new process has joined and its replicas are in sync.
+    The next node is stopped only after a new process has joined and its replicas are in sync. -c changes settings that
+    need a restart: with --rolling for all nodes, otherwise only for the named nodes.
     """
+    from logctl.admin.nodes.stored_settings import edits_of
     from logctl.admin.remote.rolling_requests import RollingRestart, RollingTarget, rolling_options
 
     target = RollingTarget(nodes, rolling_options(blocking, node_timeout), data, ssh or bool(before or expect_new))
-    return RollingRestart(target, rolling, before, expect_new)
+    return RollingRestart(target, rolling, before, expect_new, edits_of(settings or {}, unset))
 
 
 @change(
@@ -380,6 +364,7 @@ def switch_engine(
     blocking: Blocking = False,
     data: RollingData = None,
     node_timeout: NodeTimeout = None,
+    heap: Annotated[str | None, Argument("The JVM heap of each local node, such as 512m.", "SIZE")] = None,
 ) -> Unresolved:
     """Move a running cluster to Apache Kafka or back, restarting one node at a time on its own data.
 
@@ -389,7 +374,7 @@ def switch_engine(
     """
     from logctl.admin.remote.rolling_requests import EngineSwitch, RollingTarget, rolling_options
 
-    return EngineSwitch(RollingTarget(nodes, rolling_options(blocking, node_timeout), data), to, kafka_home)
+    return EngineSwitch(RollingTarget(nodes, rolling_options(blocking, node_timeout), data), to, kafka_home, heap)
 
 
 @change(actions="program.replace", risk=Risk.DISRUPTIVE, example={"rolling": True, "executable": "dist/logctl"})

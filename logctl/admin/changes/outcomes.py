@@ -99,6 +99,7 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "security": lambda name, seen: (
         f"the nodes of data folder {name} start with the TLS setting ssl.mode={seen['stage']} from now on"
     ),
+    "settings": lambda name, seen: f"stored the settings in data folder {name.partition('@')[2]}",
     "token": _token,
     "token-file": lambda name, seen: f"{_token(name, seen)}; the token's client properties are in {name}",
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",

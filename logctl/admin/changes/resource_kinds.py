@@ -122,6 +122,7 @@ _KAFKA: Final = {
     "restart": "logctl.admin.nodes.kinds",
     "engine": "logctl.admin.nodes.kinds",
     "security": "logctl.admin.nodes.securing",
+    "settings": "logctl.admin.nodes.stored_settings",
     "metadata-log": "logctl.admin.nodes.quorum_recovery",
     "process": "logctl.admin.nodes.start",
     "quorum": "logctl.admin.nodes.voters",

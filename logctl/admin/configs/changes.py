@@ -9,7 +9,7 @@ operators can add entries at the same time; the preview nevertheless shows the e
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
@@ -31,6 +31,7 @@ from logctl.client.admin.configs import (
     Config,
     Entity,
     alter_configs,
+    describe_each,
 )
 from logctl.client.connection.client import Lost
 from logctl.client.deadline import Deadline
@@ -38,6 +39,7 @@ from logctl.client.names import near_names, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.client.setting_releases import release_hint
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.system.shell_words import quote
 from logctl.security.secrets import Secret, looks_secret
 
 
@@ -338,9 +340,36 @@ def alter_settings(
     """Send the changes of each entity, and return the outcome by resource. `dry`: the broker validates only."""
     changes = {entity: {name: _altered(name, edits[name]) for name in edits} for entity, edits in wanted.items()}
     refusals, missing = alter_configs(cluster, changes, deadline, validate_only=dry)
+    for entity, refusal in refusals.items():
+        if refusal is not None and _has_static(cluster, entity, wanted[entity], deadline):
+            refusal.hint = _restart_hint(entity, wanted[entity])
     return {
         Resource(*entity): _in_doubt(missing[entity]) if entity in missing else refusals[entity] for entity in wanted
     }
+
+
+def _has_static(cluster: Cluster, entity: Entity, names: Collection[str], deadline: Deadline) -> bool:
+    """Return whether a broker reports one of these settings as read-only; False for other entities than brokers."""
+    if entity != ALL_BROKERS and entity.kind != "broker":
+        return False
+    brokers = [Entity("broker", str(node_id)) for node_id in cluster.brokers] if entity == ALL_BROKERS else [entity]
+    try:
+        answers = describe_each(cluster, brokers[:1], deadline, list(names)).answers
+    except LogctlError:
+        return False
+    return any(config.read_only for configs in answers.values() for config in configs if config.name in names)
+
+
+def _restart_hint(entity: Entity, edits: Mapping[str, Any]) -> str:
+    words = []
+    for name, edit in edits.items():
+        value = edit if isinstance(edit, str) and not looks_secret(name) else "VALUE"
+        words.append(f"--unset {quote(name)}" if edit is None else f"-c {quote(f'{name}={value}')}")
+    nodes = "--rolling" if entity.broker is None else entity.broker
+    return (
+        f"for the nodes of `logctl up`, run `logctl node restart {nodes} {' '.join(words)}`; for other nodes, change "
+        "their settings files, with `logctl node install` if that command set them up"
+    )
 
 
 def _in_doubt(error: LogctlError) -> LogctlError:

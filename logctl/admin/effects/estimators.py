@@ -34,6 +34,13 @@ from logctl.admin.effects.topics import (
 )
 from logctl.admin.moves.consequences import broker_load_consequences, moved_replica_consequences
 
+_OF_SETTINGS_FILES: Final = (
+    broker_setting_consequences,
+    write_tolerance_consequences,
+    retention_consequences,
+    compaction_consequences,
+    batch_limit_consequences,
+)
 ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
     "compaction": (
         absent_replica_consequences,
@@ -54,13 +61,8 @@ ESTIMATORS: Final[dict[str, tuple[Estimator, ...]]] = {
     ),
     "feature": (feature_consequences, dead_letter_consequences),
     "log": (service_topic_consequences, application_topic_consequences, trimmed_log_consequences),
-    "machine": (
-        broker_setting_consequences,
-        write_tolerance_consequences,
-        retention_consequences,
-        compaction_consequences,
-        batch_limit_consequences,
-    ),
+    "machine": _OF_SETTINGS_FILES,
+    "settings": _OF_SETTINGS_FILES,
     "partition": (preferred_election_consequences, unclean_election_consequences, elected_retention_consequences),
     "replicas": (moved_replica_consequences, moved_retention_consequences, broker_load_consequences),
     "tier": (retention_consequences, local_retention_consequences),

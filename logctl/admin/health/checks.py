@@ -69,6 +69,7 @@ CHECKS: Final[dict[str, Check]] = {
     "unequal-replicas": Check(("topics",), partition_checks.unequal_replicas, ("moves",)),
     "closed-topics": Check(("topics", "closed"), partition_checks.closed_topics),
     "slow-log-dirs": Check(("damage",), broker_checks.slow_log_dirs),
+    "single-replicas": Check(("topics",), partition_checks.single_replicas, ("factors", "moves", "fenced")),
 }
 
 

@@ -154,6 +154,32 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
             yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(found))
 
 
+def wanted_factors(view: ClusterView) -> dict[str, int]:
+    """Return the replication factor for each internal topic with fewer replicas than configured, and for each other
+    topic that has one replica where the cluster's default is higher."""
+    brokers = len(view.brokers.keys() | view.fenced)
+    found = {}
+    for name, topic in sorted(view.topics.items()):
+        wanted = min(view.factors.get(name, view.default_factor), brokers)
+        if wanted < 2:
+            continue
+        topic = topic.with_moves(view.moves)
+        is_scarce = _with_fewer_replicas(topic, wanted) if name in view.factors else topic.most_replicas == 1
+        if is_scarce:
+            found[name] = wanted
+    return found
+
+
+def single_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Yield the topics with one replica where the cluster's default is higher. That is only a note, because a topic may
+    have one replica on purpose, and such a cluster must pass the gates of scripts."""
+    for name, wanted in wanted_factors(view).items():
+        if name not in view.factors:
+            sentence = f"one replica, although the cluster's default is {view.default_factor}"
+            hint = f"run `logctl topic alter {name} --replication-factor {wanted}` to add replicas"
+            yield finding_of(FindingSeverity.INFO, f"topic {name}", sentence, hint)
+
+
 def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     """Yield the topics whose partitions have different replica counts. That is a warning only for a partition with a
     single replica, and not during a reassignment, because a replication factor changes in waves."""

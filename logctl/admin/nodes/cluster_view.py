@@ -92,6 +92,7 @@ _FACTORS: Final = {
 }
 """The setting of a broker -> the internal topic that is created with it."""
 _METADATA_FACTOR: Final = 3
+_DEFAULT_FACTOR: Final = "default.replication.factor"
 
 
 class ClusterView(NamedTuple):
@@ -107,6 +108,7 @@ class ClusterView(NamedTuple):
     quorum: Quorum | None = None
     fenced: frozenset[int] = frozenset()
     factors: Mapping[str, int] = MappingProxyType({})
+    default_factor: int = 1
     throttles: Throttles = NO_THROTTLES
     uncompacted: Mapping[str, str] = MappingProxyType({})
     open_listeners: Mapping[int, tuple[str, ...]] = MappingProxyType({})
@@ -176,7 +178,7 @@ _SETTINGS_REUSE: Final = 1000
 _REUSED: Final = {
     "log_dirs": ("log_dirs", 150),
     "coordinators": ("coordinator_faults", _SETTINGS_REUSE),
-    "factors": ("factors", _SETTINGS_REUSE),
+    "factors": ("factors default_factor", _SETTINGS_REUSE),
     "throttles": ("throttles", _SETTINGS_REUSE),
     "listeners": ("open_listeners has_remote_storage", _SETTINGS_REUSE),
     "settings": ("differing_settings", _SETTINGS_REUSE),
@@ -427,9 +429,17 @@ def _with_fenced(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clu
 def _with_factors(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """Of the internal topics that exist. Where brokers are configured differently, the highest factor counts."""
     wanted = {setting: topic for setting, topic in _FACTORS.items() if topic in view.topics}
+    partitions = (partition for topic in view.topics.values() for partition in topic.partitions)
+    if len(view.brokers) > 1 and any(len(partition.replicas) == 1 for partition in partitions):
+        wanted[_DEFAULT_FACTOR] = _DEFAULT_FACTOR
     if not wanted:
         return view
-    described = broker_settings(cluster, deadline, wanted, view.unreachable)
+    try:
+        described = broker_settings(cluster, deadline, wanted, view.unreachable)
+    except LogctlError:
+        if wanted.keys() == {_DEFAULT_FACTOR}:  # serves only a note, whose lack must not fail a check
+            return view
+        raise
     factors: dict[str, int] = {}
     for configs in described.values():
         for one in configs:
@@ -439,7 +449,7 @@ def _with_factors(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
     listed = {wanted.get(one.name) for configs in described.values() for one in configs}
     if METADATA_TOPIC in view.topics and METADATA_TOPIC not in listed:  # brokers list no defaults of plug-ins
         factors[METADATA_TOPIC] = _METADATA_FACTOR
-    return view._replace(factors=factors)
+    return view._replace(default_factor=factors.pop(_DEFAULT_FACTOR, 1), factors=factors)
 
 
 def _with_throttles(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

@@ -56,12 +56,14 @@ METRICS_WARNINGS: Final = {
 class SwitchArguments(RestartArguments):
     engine: str
     previous: NotRequired[str]
+    heap: NotRequired[str]
 
 
 class SwitchLocalNodes(NamedTuple):
     restart: RestartNodes
     engine: str
     tiering: ClusterTiering
+    heap: str | None = None
 
     @classmethod
     def of(cls, restart: RestartNodes, engine: str, cluster: Cluster, deadline: Deadline) -> SwitchLocalNodes:
@@ -102,6 +104,12 @@ class SwitchLocalNodes(NamedTuple):
             for node in self.restart.nodes
             if not (node.is_running and node.engine == stored[node.node_id] == self.engine)
         )
+        if not nodes and self.heap not in (None, start_options.load(Path(self.restart.folder)).heap):
+            flag = local_nodes.data_flag(Path(self.restart.folder))
+            raise UsageError(
+                "--heap applies to nodes that switch, but the nodes already run Apache Kafka",
+                f"run `logctl down{flag}`, then `logctl up --heap {self.heap}{flag}`",
+            )
         if not nodes:
             return Plan(title, notes=(f"the nodes already run {ENGINE_NAMES[self.engine]}",))
         folder = Path(self.restart.folder)
@@ -121,12 +129,15 @@ class SwitchLocalNodes(NamedTuple):
     def _step(self, node: LocalNode, previous: str) -> Step:
         arguments = self.restart.arguments(node)
         arguments["timeout_s"] = self.restart.options.timeout_s or NODE_TIMEOUT_S
-        forward: SwitchArguments = {**arguments, "engine": self.engine, "previous": previous}
+        forward: SwitchArguments = {**arguments, "engine": self.engine, "previous": previous}  # type: ignore[typeddict-item]
         backward = forward.copy()
         backward["engine"] = backward.pop("previous")
+        if self.heap is not None:
+            forward["heap"] = self.heap
         back = f"restart node {node.node_id} with {ENGINE_NAMES[previous]}"
         undo = Undo(switch_engine.name, back, backward, Risk.DISRUPTIVE)
         sentence = f"restart {self.restart.facts.name(node.node_id)}: it will then run {ENGINE_NAMES[self.engine]}"
+        sentence += f" with a heap of {self.heap}" if self.heap else ""
         about = (_resource(node.node_id, self.restart.folder),)
         return Step(switch_engine.name, sentence, forward, Risk.DISRUPTIVE, about, undo)
 
@@ -162,6 +173,7 @@ class _SwitchedService(LocalNodeService):
         self._previous: str = arguments.get("previous", self._engine)
         self._replaced: str | None = None
         self._cluster = cluster
+        self._heap = arguments.get("heap")
 
     def prepare(self, deadline: Deadline) -> bool:
         if load_engines(self.folder).of(self.node_id) == self._engine != self._previous:  # by an interrupted run
@@ -179,6 +191,8 @@ class _SwitchedService(LocalNodeService):
     def _prepare_apache(self, tiering: ClusterTiering) -> None:
         version = _kafka_version(tiering, self.folder, self.node_id)
         _install_apache(self.folder, version)
+        if self._heap is not None:
+            start_options.save(self.folder, start_options.load(self.folder)._replace(heap=self._heap))
         settings = start_options.load(self.folder).of(self.node_id)
         if needs_fetched_plugin(settings) and not apache_obstacle(settings, version or VERSION, tiering.metadata_level):
             with nullcontext() if tiering.topics else suppress(LogctlError):  # the node then starts without the store

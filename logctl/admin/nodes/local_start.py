@@ -10,10 +10,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.common.system import shell_words
 from logctl.local import lifecycle, local_nodes
-from logctl.local.local_cluster import load_layout, save_layout
+from logctl.local.local_cluster import ClusterLayout, load_layout, save_layout
 from logctl.local.node_identity import is_protected
 from logctl.local.reporter import Reporter
 from logctl.local.secured_folder import admin_properties, is_secured, secured_settings
@@ -23,7 +23,7 @@ from logctl.local.start_plan import FOREGROUND_TIMEOUT_S, ReadyNodes
 from logctl.tier.names import URL_SETTING
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Operation
+    from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
 
 _LOG_DIRECTORIES: Final = ("log.dirs", "log.dir", "metadata.log.dir")
@@ -31,9 +31,19 @@ _LISTED_TIMEOUT_S: Final = 10.0
 
 CarryOut = Callable[["Session", "Operation"], object]
 """Plans a change and carries the plan out, without a question."""
+Offer = Callable[["Session", "Operation | Unresolved", bool], bool]
+"""Carries a change out after a question, or without a question for True; returns whether the change was made."""
 
 
-def bring_folder_up(folder: Path, flags: StartFlags, reporter: Reporter, carry_out: CarryOut, *, secure: bool) -> None:
+def bring_folder_up(
+    folder: Path,
+    flags: StartFlags,
+    reporter: Reporter,
+    carry_out: CarryOut,
+    *,
+    secure: bool,
+    offer: Offer | None = None,
+) -> None:
     """Do `start_folder` with the engine and the tiered storage of the flags. `secure`: set a new folder up with TLS,
     passwords and ACLs; the folder stores these settings like any others."""
     from logctl.local.engine_choice import prepare_folder
@@ -42,24 +52,81 @@ def bring_folder_up(folder: Path, flags: StartFlags, reporter: Reporter, carry_o
     if secure:
         flags = _secured(folder, flags)
     _close_outer_folders(folder, flags, reporter)
-    start_folder(folder, flags, reporter, carry_out)
+    start_folder(folder, flags, reporter, carry_out, offer)
 
 
-def start_folder(folder: Path, flags: StartFlags, reporter: Reporter, carry_out: CarryOut | None = None) -> None:
+def start_folder(
+    folder: Path, flags: StartFlags, reporter: Reporter, carry_out: CarryOut | None = None, offer: Offer | None = None
+) -> None:
     """Do `lifecycle.start`, and make the cluster usable. With `carry_out`, added nodes get their votes."""
+    emptied = _emptied(folder)
 
     def on_ready(ready: ReadyNodes) -> None:
+        layout = load_layout(folder)
         if carry_out is not None:
             give_votes(folder, flags.timeout_s if flags.detach else FOREGROUND_TIMEOUT_S, carry_out)
         if ready.ports:
             _wait_until_listed(folder, ready.ports)
+        if lost := emptied.intersection(ready.ports):
+            _warn_of_losses(folder, ready.ports, lost, reporter)
         if ready.addresses:
             down = f"logctl down{local_nodes.data_flag(folder)}"
             options = _client_options(folder, ready.addresses, reporter)
+            if carry_out is not None and layout is not None and layout.growing:
+                _replicate(folder, layout, flags, options, reporter, offer)
             if flags.node_id is None:
                 reporter.note(f"next: logctl topic create NAME {options}; stop the nodes with `{down}`")
 
     lifecycle.start(folder, flags, reporter, on_ready)
+
+
+def _emptied(folder: Path) -> set[int]:
+    """Return the ids of the folder's members that have no log directory."""
+    layout = load_layout(folder)
+    ids = [member.node_id for member in layout.members if not member.directory_id] if layout else []
+    return {node_id for node_id in ids if not (local_nodes.log_dir_of(folder, node_id) / "meta.properties").exists()}
+
+
+def _warn_of_losses(folder: Path, ports: Mapping[int, int], emptied: set[int], reporter: Reporter) -> None:
+    from logctl.admin.contexts.session import ClusterTarget, open_session
+    from logctl.admin.nodes.single_replicas import loss_warnings
+
+    target = ClusterTarget(",".join(f"127.0.0.1:{port}" for port in ports.values()), command_config=_login(folder))
+    try:
+        with open_session(target, _LISTED_TIMEOUT_S) as session:
+            warnings = loss_warnings(session.cluster, emptied)
+    except LogctlError as error:
+        warnings = [
+            f"partitions without a replica on another node continue empty, and cannot be listed: {error.message}"
+        ]
+    for warning in warnings:
+        reporter.warn(warning)
+
+
+def _replicate(
+    folder: Path, layout: ClusterLayout, flags: StartFlags, options: str, reporter: Reporter, offer: Offer | None
+) -> None:
+    """Offer the plan that replicates the topics of a grown cluster, or else print its command. `options` select the
+    cluster. A failure is raised only for nodes in the background: it would stop nodes in the foreground."""
+    from logctl.admin.changes.registry import find
+    from logctl.admin.contexts.session import ClusterTarget, open_session
+    from logctl.admin.nodes.single_replicas import replication_arguments
+
+    change, arguments = find("reassign", "execute"), replication_arguments(len(layout.members))
+    hint = f"replicate all topics and balance the leaders: `{change.command_line(arguments)} {options}`"
+    addresses = ",".join(f"127.0.0.1:{member.port}" for member in layout.members)
+    try:
+        with open_session(ClusterTarget(addresses, command_config=_login(folder)), flags.timeout_s) as session:
+            if not session.cluster.refresh(session.deadline, None).topics:
+                return
+            if offer is not None and offer(session.renewed(), change.operation(arguments), flags.yes):
+                return
+    except LogctlError as error:
+        if flags.yes and flags.detach:
+            error.hint = "; ".join(filter(None, (error.hint, f"the nodes run; to {hint}")))
+            raise
+        (reporter.note if isinstance(error, Declined) else reporter.warn)(error.message)
+    reporter.note(f"existing topics, also internal topics, have no replica on the new nodes; {hint}")
 
 
 def give_votes(folder: Path, timeout_s: float, carry_out: CarryOut) -> None:

@@ -57,9 +57,21 @@ class StartRequest(NamedTuple):
         """Raises UsageError for a node that is not on this machine."""
         here = local_nodes_of(session, self.data, self.node_ids, with_emptied=True)
         nodes = tuple(here[node_id] for node_id in dict.fromkeys(self.node_ids))
-        warnings = *_volume_warnings(nodes), *_majority_warnings(nodes, here.values())
+        warnings = *_volume_warnings(nodes), *_majority_warnings(nodes, here.values()), *_loss_warnings(session, nodes)
         wants = SnapshotRequest(resources=tuple(_resource(node.node_id, node.log_dir) for node in nodes))
         return SimpleOperation(wants, partial(_plan, nodes, warnings, wants))
+
+
+def _loss_warnings(session: Session, starting: Sequence[LocalNode]) -> list[str]:
+    from logctl.admin.nodes.single_replicas import loss_warnings
+
+    emptied = {node.node_id for node in starting if node.state == EMPTIED}
+    try:
+        return loss_warnings(session.cluster, emptied) if emptied else []
+    except LogctlError:
+        return ["partitions that have no replica on another node continue empty; no broker could list them"]
+    finally:
+        session.deadline.renew()
 
 
 def _volume_warnings(starting: Sequence[LocalNode]) -> list[str]:
@@ -106,7 +118,7 @@ def _action_text(node: LocalNode, before: State) -> str:
     if before == {"state": "starting"}:
         return f"wait for node {node.node_id}, which is starting"
     if node.state == EMPTIED:
-        return f"start node {node.node_id} with an empty log directory; the node copies its replicas again"
+        return f"start node {node.node_id} with an empty log directory; the node copies what other nodes hold"
     return f"start node {node.node_id} with the options of its last start"
 
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.inventory import node_hosts
 from logctl.admin.nodes.engine_switch import SwitchLocalNodes
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.admin.nodes.rolling import RollingOptions
+from logctl.admin.nodes.stored_settings import Edits, RestartWithSettings
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
+from logctl.local.jvm.jdk import heap_size
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -53,6 +56,7 @@ class RollingRestart(NamedTuple):
     rolling: bool = False
     command: tuple[str, ...] = ()
     expect_new: Subject | None = None
+    edits: Edits = MappingProxyType({})
 
     def check(self) -> None:
         if bool(self.target.nodes) == self.rolling:
@@ -66,7 +70,13 @@ class RollingRestart(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         if not self.target.is_remote(session):
-            return self.target.local(session)
+            restart = self.target.local(session)
+            return RestartWithSettings.of(session, restart, self.edits, for_all=self.rolling) if self.edits else restart
+        if self.edits:
+            raise UsageError(
+                "-c and --unset apply only to the nodes of a data folder",
+                "for machines, change `settings` in the context's `nodes` list, and run `logctl node install`",
+            )
         from logctl.admin.remote.expected_change import expected_changes
         from logctl.admin.remote.services import services_restart
 
@@ -81,8 +91,13 @@ class EngineSwitch(NamedTuple):
     target: RollingTarget
     engine: str
     kafka_home: str | None = None
+    heap: str | None = None
 
     def check(self) -> None:
+        if self.heap is not None:
+            heap_size(self.heap)
+            if self.engine != "apache":
+                raise UsageError("--heap applies only together with --to apache", "leave out --heap")
         _check_home(self.kafka_home)
         if self.kafka_home is not None and self.engine != "apache":
             raise UsageError("--kafka-home applies only together with --to apache", "leave out --kafka-home")
@@ -90,13 +105,16 @@ class EngineSwitch(NamedTuple):
     def resolve(self, session: Session) -> Operation:
         target = self.target
         if target.is_remote(session):
+            if self.heap is not None:
+                raise UsageError("--heap applies only to the nodes of a data folder", "leave out --heap")
             return _replacement(session, target, None, self.engine, self.kafka_home)
         if self.kafka_home is not None:
             raise UsageError(
                 "--kafka-home applies only to nodes on other machines",
                 "before you switch local nodes to Apache Kafka, run `logctl engine install apache --kafka-home DIR`",
             )
-        return SwitchLocalNodes.of(target.local(session), self.engine, session.cluster, session.deadline)
+        switch = SwitchLocalNodes.of(target.local(session), self.engine, session.cluster, session.deadline)
+        return switch._replace(heap=self.heap)
 
 
 class Upgrade(NamedTuple):

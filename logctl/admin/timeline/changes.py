@@ -21,7 +21,7 @@ _TOPIC_KINDS: Final = (
     "topic", "partition", "replicas", "replica-dir", "move", "log", "compaction", "tier", "record", "records",
 )  # fmt: skip
 _CLUSTER_KINDS: Final = (
-    "broker", "all", "restart", "process", "service", "engine", "security", "feature", "throttles",
+    "broker", "all", "restart", "process", "service", "engine", "security", "settings", "feature", "throttles",
 )  # fmt: skip
 _LOGIN_KINDS: Final = ("user", "token")
 _WHOLE_CLUSTER: Final = ""

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.command_nesting import run_command_of
 from logctl.cli.local import service_logins
-from logctl.cli.local.terminal import TERMINAL, carry_out_change
+from logctl.cli.local.terminal import TERMINAL, carry_out_change, offer_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
@@ -60,7 +60,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
     if not wanted:
         if given is not None and folder.is_dir():
             (folder / SERVICES_FILE).unlink(missing_ok=True)
-        bring_folder_up(folder, flags, TERMINAL, carry_out_change, secure=secure)
+        bring_folder_up(folder, flags, TERMINAL, carry_out_change, secure=secure, offer=offer_change)
         if logins:
             service_logins.announce_logins(folder)
         return
@@ -70,7 +70,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
 
     def start_all(timeout_s: float) -> None:
         detached = flags._replace(detach=True, timeout_s=timeout_s)
-        bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
+        bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure, offer=offer_change)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
         _remember(folder / SERVICES_FILE, wanted)
         ports = _stop_services_without_logins(folder, wanted) if logins else {}

@@ -8,11 +8,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import OperationFailed
 from logctl.common.process_log import ProcessLog
 from logctl.local.reporter import Reporter, ShowLine
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Operation
+    from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
 
 _LINE_INTERVAL_S: Final = 5.0
@@ -82,3 +83,17 @@ def carry_out_change(session: Session, operation: Operation, command: str = "log
     from logctl.cli.shell.change_flags import ChangeFlags
 
     change(session, operation, ChangeFlags(yes=True, command=command))
+
+
+def offer_change(session: Session, operation: Operation | Unresolved, yes: bool) -> bool:
+    """Show a change that follows a start, and carry it out if the operator agrees. Returns False, without a preview,
+    if nobody can be asked. Raises Declined for the answer no."""
+    from logctl.cli.shell.change import change
+    from logctl.cli.shell.change_flags import ChangeFlags
+    from logctl.cli.shell.confirm import can_ask
+
+    if not (yes or can_ask()):
+        return False
+    if change(session, operation, ChangeFlags(yes=yes, command="logctl up")):
+        raise OperationFailed("the nodes run, but not all topics got their replicas")
+    return True

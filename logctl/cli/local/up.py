@@ -183,6 +183,7 @@ def up(
     tier: Tier = None,
     change_tier: ChangeTier = False,
     metrics_port: MetricsPort = None,
+    yes: Annotated[bool, typer.Option("-y", "--yes", help="After growth, replicate all topics unasked.")] = False,
 ) -> None:
     """Run a local broker node in the foreground, on 127.0.0.1; the first start formats its log directory.
 
@@ -206,7 +207,7 @@ def up(
     flags = StartFlags(
         port=port, settings=settings or (), unset=unset or (), log_format=log_format, change_tier=change_tier,
         engine=engine, nodes=nodes, controllers=controllers, kafka_version=kafka_version, kafka_home=kafka_home,
-        heap=heap, detach=detach, timeout_s=parse_timeout_s(timeout),
+        heap=heap, detach=detach, timeout_s=parse_timeout_s(timeout), yes=yes,
     )  # fmt: skip
     _check_switches(engine, until_eof=until_eof, detach=detach, ephemeral=ephemeral, secure=secure)
     folder = None if ephemeral else _normalised(data or local_nodes.data_home())

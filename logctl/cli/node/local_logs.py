@@ -45,6 +45,30 @@ def local_nodes_for(context_name: str | None, data: Path | None, names: Sequence
     return {name: by_name[name] for name in wanted or by_name}
 
 
+def named_folder(bootstrap: str | None, context_name: str | None, data: Path | None) -> Path | None:
+    """Return the data folder that one of -b, -C and --data names; None without these options. Raises UsageError."""
+    if sum(option is not None for option in (bootstrap, context_name, data)) > 1:
+        raise UsageError("-b, -C and --data each name a cluster", "give only one of these options")
+    if bootstrap is not None:
+        folders = known_folders.folders_at((address.host, address.port) for address in parse_addresses(bootstrap))
+    elif context_name is not None:
+        nodes = _nodes_of_context(load().named(context_name))
+        folders = sorted({Path(node.log_dir).parent for node in nodes})
+    else:
+        return data
+    named = bootstrap or f"context {context_name}"
+    if not folders:
+        raise UsageError(
+            f"no data folder on this machine is known for {named}",
+            "give the folder with --data DIR; `logctl node list` shows the nodes of any cluster",
+        )
+    if len(folders) > 1:
+        raise UsageError(
+            f"several data folders match {named}: {', '.join(map(str, folders))}", "choose the cluster with --data DIR"
+        )
+    return folders[0]
+
+
 def folder_of_current_context() -> Path | None:
     """Return the data folder with the local nodes of the current context, or None if no such folder is known."""
     with suppress(LogctlError):

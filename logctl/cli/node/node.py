@@ -27,7 +27,7 @@ from logctl.cli.local.up import (
     Settings,
 )
 from logctl.cli.node.join import join_command
-from logctl.cli.node.remote import exec_command, logs_command, ssh_check_command
+from logctl.cli.node.remote import LocalBootstrap, exec_command, logs_command, ssh_check_command
 from logctl.cli.node.start import start_local
 from logctl.cli.node.stop import stop_nodes
 from logctl.cli.shell.command import StartingOptions, local_listing, starting
@@ -154,6 +154,7 @@ def start(
         if settings or engine or flags.of_apache():
             raise UsageError(
                 "`logctl node start NODE` uses the options that `logctl up` stored, and cannot override them",
+                "to change a setting, run `logctl node restart --rolling -c NAME=VALUE`; "
                 "to use -c, --engine, --heap, --kafka-version or --kafka-home, start the node with `logctl up` or "
                 "`logctl node start --config FILE`",
             )
@@ -398,15 +399,26 @@ STATUS = Listing(
 
 @node_app.command()
 @local_listing(STATUS)
-def status(session: None, data: Data = None) -> View:
+def status(
+    session: None,
+    data: Data = None,
+    bootstrap: LocalBootstrap = None,
+    context: Annotated[
+        str | None, typer.Option("-C", "--context", metavar="NAME", help="Select the local nodes of this context.")
+    ] = None,
+) -> View:
     """Show each node of a data folder: id, engine, process, address, state, roles, memory, metadata offset, settings.
 
-    Without --data, the default folder is shown; if that folder has no node, the folder of the current context.
+    Without --data, -b or -C, the default folder is shown; if that folder has no node, that of the current context.
 
     \b
     Example:
       logctl node status -o json
     """
+    if bootstrap is not None or context is not None:
+        from logctl.cli.node.local_logs import named_folder
+
+        data = named_folder(bootstrap, context, data)
     folder = (data or local_nodes.data_home()).absolute()
     nodes = lifecycle.status(folder)
     if not (nodes or data):

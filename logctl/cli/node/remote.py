@@ -35,6 +35,10 @@ AtOnce = Annotated[
 ConnectTimeout = Annotated[
     str, typer.Option("--connect-timeout", metavar="DURATION", help="Timeout for the SSH connection to each machine.")
 ]
+LocalBootstrap = Annotated[
+    str | None,
+    typer.Option("-b", "--bootstrap-server", metavar="HOST:PORT,...", help="Select the local nodes at this address."),
+]
 _AT_ONCE: Final = 10
 
 
@@ -258,6 +262,7 @@ def logs_command(
         list[str] | None,
         typer.Argument(metavar="[NODE]...", help="Names or ids of the nodes whose logs to show. Default: all nodes."),
     ] = None,
+    bootstrap: LocalBootstrap = None,
     context: ContextName = None,
     data: Annotated[
         Path | None, typer.Option("--data", metavar="DIR", help="Show the logs of the local nodes in this data folder.")
@@ -289,8 +294,10 @@ def logs_command(
       logctl node logs 2 --data ~/three
     """
     from logctl.admin.contexts.inventory import select
-    from logctl.cli.node.local_logs import local_nodes_for, log_events
+    from logctl.cli.node.local_logs import local_nodes_for, log_events, named_folder
 
+    if bootstrap is not None:
+        data = named_folder(bootstrap, None, data)
     since_s = None if since is None else parse_age_s(since)
     if local := local_nodes_for(context, data, nodes or []):
         return _show_logs(log_events(local, lines, since_s, follow), list(local), follow)

@@ -33,6 +33,7 @@ from logctl.local.jvm.jdk import heap_size
 from logctl.local.jvm.kafka_jars import VERSION, check_version
 from logctl.local.local_nodes import apache_file, log_dir_of, write_private
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
+from logctl.local.node_settings import ADVERTISED, OF_QUORUM, UNIQUE
 from logctl.local.setting_checks import check_apache_name
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE
@@ -45,13 +46,7 @@ QUORUM_PORTS_ABOVE: Final = 10_000
 HEAP: Final = "1g"
 _FORM: Final = 1
 _SAVED_FIELDS: Final = ("cluster_id", "version", "kafka_home", "engine")
-_SET_BY_LAYOUT: Final = frozenset(
-    {
-        "advertised.listeners", "broker.id", "controller.listener.names", "controller.quorum.bootstrap.servers",
-        "controller.quorum.voters", "listener.security.protocol.map", "listeners", "log.dir", "log.dirs",
-        "metadata.log.dir", "node.id", "process.roles",
-    }
-)  # fmt: skip
+_SET_BY_LAYOUT: Final = UNIQUE | OF_QUORUM | {ADVERTISED, "listener.security.protocol.map"}
 
 
 class ApacheMember(NamedTuple):

@@ -17,17 +17,14 @@ command, and any later `logctl up`, goes on wherever it was cut short:
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final
 
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.local_cluster import ClusterLayout, identity_of
+from logctl.local.node_settings import ADVERTISED, OF_ONE_NODE
 from logctl.local.start_flags import DEFAULT_PORT, StartChoice, StartFlags, refuse_other_port
 from logctl.local.start_options import StartOptions, load, save
-
-_OF_ONE_NODE: Final = ("log.dirs", "log.dir", "metadata.log.dir", "advertised.listeners", "broker.rack")
-"""Settings that stay with the first node: two nodes cannot share them."""
 
 
 def single_node(folder: Path) -> LocalNode | None:
@@ -56,7 +53,7 @@ def options_of_first(folder: Path, node: LocalNode, flags: StartFlags, chosen: S
         refuse_other_port(folder, flags.port, port)
     elif flags.port is not None:
         port = flags.port
-    return port, chosen._replace(options=_options_of_several(chosen.options))
+    return port, chosen._replace(options=_options_of_several(chosen.options, chosen.given & {ADVERTISED}))
 
 
 def keep_settings_of_first(folder: Path) -> None:
@@ -64,9 +61,9 @@ def keep_settings_of_first(folder: Path) -> None:
     save(folder, _options_of_several(load(folder)))
 
 
-def _options_of_several(options: StartOptions) -> StartOptions:
-    """The same, where what only one node can have stays with the first."""
-    own = {name: text for name, text in options.settings.items() if name in _OF_ONE_NODE}
+def _options_of_several(options: StartOptions, for_all: frozenset[str] = frozenset()) -> StartOptions:
+    """Return the options with the settings of one node as those of the first node, except `for_all`."""
+    own = {name: text for name, text in options.settings.items() if name in OF_ONE_NODE - for_all}
     shared = {name: text for name, text in options.settings.items() if name not in own}
     return options._replace(settings=shared).with_settings_of(1, own)
 

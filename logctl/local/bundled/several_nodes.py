@@ -11,6 +11,7 @@ from typing import Final
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.engine.broker.metadata.loader import DIRECTORY, peek_log
+from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.node import format_node
 from logctl.engine.quorum.majority import majority
@@ -28,6 +29,7 @@ from logctl.local.bundled.settings import (
 )
 from logctl.local.local_cluster import ClusterLayout, LayoutMember, identity_of, load_layout, save_layout
 from logctl.local.metrics_ports import refuse_taken_metrics_ports
+from logctl.local.node_settings import ADVERTISED, UNIQUE, with_shifted_ports
 from logctl.local.reporter import Reporter
 from logctl.local.secured_folder import first_users
 from logctl.local.start_flags import (
@@ -80,10 +82,6 @@ def _plan_beside(
         reporter.note("restarting node 1 so that other nodes can reach it; all nodes will run in the background")
         local_nodes.stop_together([single], flags.timeout_s, reporter.note)
     growth.keep_settings_of_first(folder)
-    reporter.note(
-        "existing topics, also internal topics such as __consumer_offsets, keep their single replica on node 1; "
-        f"add replicas with `logctl topic alter TOPIC --replication-factor {min(len(layout.members), _VOTERS)}`"
-    )
     return _plan(folder, layout, [], chosen, flags.detach or single.is_running, reporter)
 
 
@@ -125,8 +123,9 @@ def _plan(
             yield wave
         for node_id in emptied:
             reporter.note(
-                f"node {node_id} started with an empty log directory: it copies its replicas, and becomes a "
-                "quorum voter again once it has caught up; `logctl cluster quorum` shows the progress"
+                f"node {node_id} started with an empty log directory: it copies the partitions that have "
+                "a replica on another node, and becomes a quorum voter again once it has caught up; "
+                "`logctl cluster quorum` shows the progress"
             )
 
     chosen = chosen._replace(options=chosen.options._replace(port=None))
@@ -163,9 +162,27 @@ def refuse_lost_majority(folder: Path, layout: ClusterLayout) -> None:
 
 def start_of(folder: Path, layout: ClusterLayout, member: LayoutMember, chosen: StartChoice) -> NodeStart:
     """Return how a node of a folder is started. Raises UsageError for wrong settings."""
-    settings = check(folder, layout, member, chosen.entries(member.node_id))
+    settings = check(folder, layout, member, _entries_of(layout, member, chosen))
     first_voters = layout.first_voters if member.directory_id else ""
     return NodeStart(member.node_id, settings, local_nodes.log_dir_of(folder, member.node_id), first_voters)
+
+
+def _entries_of(layout: ClusterLayout, member: LayoutMember, chosen: StartChoice) -> list[ConfigFileEntry]:
+    """Return the operator's settings for one node. An advertised address for all nodes is that of the first node: the
+    other nodes advertise ports at the distance of their own ports. Raises UsageError for what nodes cannot share."""
+    shared = chosen.options.settings.keys() - chosen.options.of_nodes.get(member.node_id, {}).keys()
+    entries = []
+    for entry in chosen.entries(member.node_id):
+        if entry.name in shared & UNIQUE and len(layout.members) > 1:
+            raise UsageError(
+                f"{entry.place}: several nodes cannot share one value of {entry.name}",
+                f"leave out this setting; for a host name give -c {ADVERTISED}=PLAINTEXT://HOST:PORT, and to choose "
+                "all settings yourself, run `logctl node start --config FILE`",
+            )
+        if entry.name == ADVERTISED and ADVERTISED in shared:
+            entry = entry._replace(text=with_shifted_ports(entry.text, member.port - layout.members[0].port))
+        entries.append(entry)
+    return entries
 
 
 def prepare(starts: Sequence[NodeStart], cluster_id: str, users: Mapping[str, Secret] | None = None) -> None:

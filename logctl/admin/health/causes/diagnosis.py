@@ -39,6 +39,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *closed_topic_causes(evidence, unexplained),
         *evidence.unfinished_work,
         *findings.throttle_causes(evidence, unexplained),
+        *findings.single_replica_causes(evidence, unexplained),
         *quota_causes(evidence),
         *emergency_limit_causes(evidence),
         *balance_causes(evidence, down, unexplained),

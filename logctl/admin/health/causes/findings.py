@@ -22,6 +22,7 @@ from logctl.admin.health.causes.evidence import (
 from logctl.admin.health.causes.model import Cause, Remedy, brokers_text, cause, change_remedy, read_remedy
 from logctl.admin.health.causes.settings import size_setting
 from logctl.admin.health.findings import HealthFinding
+from logctl.admin.health.partition_checks import wanted_factors
 from logctl.admin.listings.units import duration_text, rate_text
 from logctl.admin.listings.wording import counted, join_names, with_noun
 from logctl.admin.nodes.cluster_view import ClusterView, missing
@@ -69,6 +70,21 @@ def throttle_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
             hint="remove the replication throttle: it slows later reassignments and the recovery of lagging brokers",
             effects=effects_of(found),
             remedies=[change_remedy("remove the throttles", "reassign throttle clear", everything=True)],
+        )
+
+
+def single_replica_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
+    if found := unexplained.take_check("single-replicas"):
+        yield cause(
+            "other",
+            severity_of(found),
+            "cluster",
+            f"{counted(len(found), 'topic')} with one replica",
+            f"the cluster's default is {evidence.view.default_factor} replicas; topics: {topics_text(found)}",
+            hint="add replicas: the records of these topics are lost with the disk of one broker",
+            remedies=[_add_replicas(evidence.view)],
+            variant="single-replicas",
+            extent=len(found),
         )
 
 
@@ -284,7 +300,13 @@ def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
         factor = {finding.name: str(view.topics[finding.name].most_replicas)}
         return [change_remedy(f"add replicas to {finding.name}", "reassign execute", replication_factor=factor)]
     if finding.check == "internal-topics":
-        topic = finding.name
-        factor = {topic: str(min(view.factors[topic], len(view.brokers.keys() | view.fenced)))}
-        return [change_remedy(f"add replicas to {topic}", "reassign execute", replication_factor=factor)]
+        return [_add_replicas(view)]
     return []
+
+
+def _add_replicas(view: ClusterView) -> Remedy:
+    """Return the one remedy for all topics with too few replicas. Topics that had one replica need leaders too."""
+    factors = {name: str(factor) for name, factor in wanted_factors(view).items()}
+    leaders = {"leaders": True} if factors.keys() - view.factors.keys() else {}
+    label = f"add replicas to {join_names(list(factors), 3)}"
+    return change_remedy(label, "reassign execute", replication_factor=factors, **leaders)

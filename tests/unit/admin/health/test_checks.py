@@ -388,6 +388,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "/d takes 1.5 s",
     ),
     ("closed-topics", changed(closed_topics=(ClosedTopic("a", {}, None, ["User:b"]),)), "critical", "topic a", "deny"),
+    (
+        "single-replicas",
+        changed(topics={"orders": topic(Partition(0, 1, 0, (1,), (1,), ()))}, default_factor=3),
+        "info",
+        "topic orders",
+        "one replica, although the cluster's default is 3",
+    ),
     ("unequal-replicas", changed(topics=UNEQUAL), "warning", "topic orders", "fewer than 3 replicas: 1"),
     (
         "unequal-replicas",

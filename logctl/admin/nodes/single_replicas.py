@@ -1,0 +1,93 @@
+"""What a start does about partitions with one replica: it offers more replicas after growth, and names lost records."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final
+
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.listings.wording import join_names, with_noun
+from logctl.admin.nodes.cluster_view import look
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.client.admin.groups import list_broker_groups
+from logctl.client.admin.offsets import fetch_offsets
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+from logctl.common.system.shell_words import quote
+
+_SHOWN: Final = 10
+_PATIENCE_S: Final = 10.0
+
+
+def replication_arguments(node_count: int) -> dict[str, object]:
+    """Return the arguments of `reassign execute` that replicate all topics of a grown cluster, and balance leaders."""
+    return {"topic": ["*"], "replication_factor": {"*": str(min(node_count, 3))}, "leaders": True}
+
+
+def held_only_by(topics: Mapping[str, Topic], node_ids: Collection[int]) -> dict[str, list[int]]:
+    """Return, by topic, the partitions that have no replica on another node."""
+    found = {
+        name: [one.number for one in topic.partitions if one.replicas and set(one.replicas).issubset(node_ids)]
+        for name, topic in sorted(topics.items())
+    }
+    return {name: numbers for name, numbers in found.items() if numbers}
+
+
+def loss_warnings(cluster: Cluster, emptied: Collection[int]) -> list[str]:
+    """Return sentences about the records that were only in the lost log directories of these nodes, and about the
+    groups that have read those records. Raises LogctlError if the partitions cannot be listed."""
+    view = look(cluster, Deadline(_PATIENCE_S), ("topics",))
+    lost = held_only_by(view.topics, emptied)
+    if not lost:
+        return []
+    nodes = with_noun("node", [str(node_id) for node_id in sorted(emptied)], _SHOWN)
+    places = [f"{name}:{_numbers_text(numbers)}" for name, numbers in lost.items()]
+    warnings = [
+        f"all records of these partitions are gone, because their only replicas were in the lost log directory of "
+        f"{nodes}; the partitions continue empty from offset 0: {join_names(places, _SHOWN)}"
+    ]
+    if OFFSETS_TOPIC in lost:
+        warnings.append(
+            f"the groups that were stored in those partitions of {OFFSETS_TOPIC} have lost their offsets, and continue "
+            "as their auto.offset.reset says"
+        )
+    readers, is_complete = _readers(cluster, view.brokers, lost)
+    warnings += [
+        f"group {group} has offsets from before the loss, and skips new records below those offsets; stop its "
+        f"consumers, and run `logctl group reset {quote(group)} {options} --to-earliest`"
+        for group, options in readers.items()
+    ]
+    if not is_complete:
+        warnings.append("not all groups could be checked for offsets in those partitions; see `logctl group list`")
+    return warnings
+
+
+def _numbers_text(numbers: Sequence[int]) -> str:
+    ordered = sorted(numbers)
+    if len(ordered) > 2 and ordered[-1] - ordered[0] == len(ordered) - 1:
+        return f"{ordered[0]}-{ordered[-1]}"
+    return ",".join(map(str, ordered))
+
+
+def _readers(cluster: Cluster, brokers: Collection[int], lost: Mapping[str, list[int]]) -> tuple[dict[str, str], bool]:
+    """Return the groups with offsets in the partitions, each with the options that select those partitions, and
+    whether all groups were read."""
+    failures: dict[str, LogctlError] = {}
+    deadline = Deadline(_PATIENCE_S)
+    try:
+        listed = list_broker_groups(cluster, brokers, deadline)
+        groups = [group.name for answer in listed.answers.values() for group in answer.groups if group.kind != "share"]
+        offsets = fetch_offsets(cluster, groups, failures, deadline)
+    except LogctlError:
+        return {}, False
+    readers = {}
+    for group, committed in sorted(offsets.items()):
+        read = {
+            topic: [number for number in numbers if (topic, number) in committed] for topic, numbers in lost.items()
+        }
+        options = [f"--topic {topic}:{','.join(map(str, numbers))}" for topic, numbers in read.items() if numbers]
+        if options:
+            readers[group] = " ".join(options)
+    is_loading = any(answer.error_code for answer in listed.answers.values())
+    return readers, listed.complete and not failures and not is_loading

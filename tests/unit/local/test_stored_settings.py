@@ -1,0 +1,65 @@
+"""Settings that the nodes of a data folder share, have on their own, or cannot have."""
+
+import pytest
+
+from logctl.admin.nodes.stored_settings import checked_options, edited, edits_of
+from logctl.common.errors import UsageError
+from logctl.local import start_options
+from logctl.local.bundled.several_nodes import start_of
+from logctl.local.local_cluster import ClusterLayout, LayoutMember, save_layout
+from logctl.local.start_flags import StartChoice
+from logctl.local.start_options import StartOptions
+from logctl.security.secrets import Secret
+
+MEMBERS = tuple(LayoutMember(node, 9091 + node, 19091 + node, joined=True) for node in (1, 2, 3))
+LAYOUT = ClusterLayout("GSjuqC-ARYKKip7F3frPHg", MEMBERS)
+ADVERTISED = "advertised.listeners"
+
+
+def values(folder, name, options):
+    starts = [start_of(folder, LAYOUT, member, StartChoice(options)) for member in MEMBERS]
+    return [{entry.name: entry.text for entry in start.settings}.get(name) for start in starts]
+
+
+def test_each_node_advertises_its_own_port(tmp_path):
+    options = StartOptions(
+        settings={ADVERTISED: "PLAINTEXT://host:29092"}, of_nodes={3: {ADVERTISED: "PLAINTEXT://c:1"}}
+    )
+    assert values(tmp_path, ADVERTISED, options) == [
+        "PLAINTEXT://host:29092",
+        "PLAINTEXT://host:29093",
+        "PLAINTEXT://c:1",
+    ]
+
+
+@pytest.mark.parametrize(("name", "text"), [("node.id", "1"), ("listeners", "PLAINTEXT://:1,CONTROLLER://:2")])
+def test_nodes_cannot_share_an_identity(tmp_path, name, text):
+    with pytest.raises(UsageError, match="cannot share"):
+        values(tmp_path, name, StartOptions(settings={name: text}))
+
+
+@pytest.mark.parametrize("name", ["log.dirs", "listeners", "process.roles", "ssl.mode"])
+def test_a_restart_refuses_what_would_cut_a_node_off(name):
+    with pytest.raises(UsageError, match="in turn"):
+        edits_of({name: "x"}, ())
+
+
+@pytest.mark.parametrize("edits", [{"num.partitions": "many"}, {"num.partitons": "2"}, {"num.partitions": None}])
+def test_a_wrong_setting_is_refused_before_it_is_stored(tmp_path, edits):
+    save_layout(tmp_path, LAYOUT)
+    with pytest.raises(UsageError):
+        checked_options(tmp_path, [], edits)
+    assert start_options.load(tmp_path) == StartOptions()
+
+
+def test_named_nodes_get_a_setting_as_their_own():
+    shared = StartOptions(settings={"broker.rack": "a"})
+    own = edited(shared, [2], {"broker.rack": "b"})
+    assert [own.of(node)["broker.rack"] for node in (1, 2)] == ["a", "b"]
+    assert edited(own, [2], {"broker.rack": None}) == shared
+    with pytest.raises(UsageError, match="for all nodes"):
+        edited(shared, [2], {"broker.rack": None})
+
+
+def test_a_password_is_a_secret_in_the_plan():
+    assert isinstance(edits_of({"ssl.key.password": "word"}, ())["ssl.key.password"], Secret)
