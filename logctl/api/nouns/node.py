@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
 from logctl.api.results import Rows
-from logctl.api.values import OMITTED, Duration, File, Names, Numbers, Size
+from logctl.api.values import OMITTED, Duration, File, Names, Numbers, Settings, Size
 
 if TYPE_CHECKING:
     from logctl.api import rows
@@ -165,6 +165,22 @@ class NodeCommands(Commands):
         """
         return self._change("node start", locals())
 
+    def stop(
+        self,
+        nodes: Numbers,
+        *,
+        blocking: bool = False,
+    ) -> Plan:
+        """Stop the systemd units of machines in the `nodes` list of the context, with the checks of a restart.
+
+        Returns the plan of `logctl node stop`; its `apply()` makes the change.
+
+        Args:
+            nodes: Ids of the nodes to stop, or names of their machines.
+            blocking: Stop a node even if that makes partitions or the quorum unavailable.
+        """
+        return self._change("node stop", locals())
+
     def restart(
         self,
         nodes: Numbers = OMITTED,
@@ -176,6 +192,8 @@ class NodeCommands(Commands):
         ssh: bool = False,
         before: Names = OMITTED,
         expect_new: Literal["certificate", "version"] | None = None,
+        c: Settings = OMITTED,
+        unset: Names = OMITTED,
     ) -> Plan:
         """Restart nodes one at a time, the active controller last, on this machine or over SSH.
 
@@ -195,6 +213,8 @@ class NodeCommands(Commands):
                 word of the command.
             expect_new: Stop at the first node whose certificate, or version, is the same after its restart. Implies
                 --ssh.
+            c: Store this setting for the local nodes before they restart.
+            unset: Remove this stored setting.
         """
         return self._change("node restart", locals())
 
@@ -207,6 +227,7 @@ class NodeCommands(Commands):
         blocking: bool = False,
         data: File | None = None,
         node_timeout: Duration | None = None,
+        heap: Size | None = None,
     ) -> Plan:
         """Move a running cluster to Apache Kafka or back, restarting one node at a time on its own data.
 
@@ -222,6 +243,7 @@ class NodeCommands(Commands):
                 on this machine.
             node_timeout: Longest wait for a node to restart, and longest time without progress while its replicas catch
                 up. Default: 10m; for `logctl node restart` of local nodes, a given --timeout.
+            heap: The JVM heap of each local node, such as 512m.
         """
         return self._change("node switch-engine", locals())
 
@@ -318,7 +340,7 @@ class NodeCommands(Commands):
             nodes: Names or node ids of machines in the `nodes` list of the context. Default: all nodes.
             exit_code: Exit with code 3 if a machine's settings or systemd unit differ from what the `nodes` list of the
                 context specifies, if the machines have different builds, if a restart is pending, or if a setting is
-                overridden.
+                overridden. Exit with code 4 if a running broker could not be compared.
         """
         return self._read("node diff", locals())
 
