@@ -52,3 +52,5 @@ class Difference(NamedTuple):
     """The field was added, and the apply leaves the field alone."""
     is_unlisted: bool = False
     """The field was added to a declaration without a list of fields, so not even --delete removes the field."""
+    is_recreated: bool = False
+    """The topic was deleted and created again since the last apply. `author` has deleted the topic."""

@@ -70,6 +70,11 @@ class Authors:
         record, _ = self._last_changes.get((user, PASSWORD), (None, None))
         return record
 
+    def of_deletion(self, resource: Resource) -> JournalledPlan | None:
+        """Return the change that deleted the resource, unless a later journalled change has created the resource."""
+        record, exists = self._last_changes.get((resource, EXISTENCE), (None, None))
+        return None if exists else record
+
     def is_earlier_hotfix(self, difference: Difference) -> bool:
         """Return whether release 0.6.0 would protect the present value. A resource's creation counts only if that
         release has applied the owner's files, because otherwise the files are probably an edited export."""

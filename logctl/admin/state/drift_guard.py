@@ -19,6 +19,8 @@ from logctl.admin.journal.sharing_mark import is_shared
 from logctl.admin.state.authors import Authors, store_earlier_adoptions
 from logctl.admin.state.compared import Compared
 from logctl.admin.state.drift_text import edit_row, kept_warning, refusal, reverted_warning
+from logctl.admin.state.lost_topics import recreation_warnings
+from logctl.admin.state.remarks import refused_if_outdated
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.three_way import Comparison, LastApplied
 from logctl.admin.team.field_values import SET, changed_values
@@ -58,6 +60,9 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
     files = plan.state_files or StateFiles()
     is_saved = files.drift is None
     drift = _drift_of_saved_plan(plan, files, session) if files.drift is None else files.drift
+    if files.on_drift is None and plan.topics_losing_records:
+        files = refused_if_outdated(files)
+        plan = plan._replace(state_files=files)
     if not drift:
         return plan
     undecided = [entry for entry in drift if not entry.is_chosen]
@@ -76,7 +81,13 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
         for entry in sorted(reverted, key=lambda entry: not harms[entry])
     ]
     edits = map(edit_row, files.edits if reverted else ())
-    consequences = (*warnings, *edits, *map(kept_warning, kept), *files.consequences)
+    consequences = (
+        *recreation_warnings(drift, session),
+        *warnings,
+        *edits,
+        *map(kept_warning, kept),
+        *files.consequences,
+    )
     files = files._replace(drift=drift, consequences=consequences)
     return plan._replace(state_files=files._replace(unprompted_refusal=files.unprompted_refusal or refused))
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Urgency, note, warning
-from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Difference
+from logctl.admin.changes.drift import EXISTENCE, PASSWORD, Author, Difference
 from logctl.admin.journal.applied import applied_name
 from logctl.admin.journal.listing import author_text
 from logctl.admin.listings.setting_values import with_units
@@ -36,9 +36,15 @@ def drift_sentence(drift: Difference) -> str:
         text = f"{subject} was {'created' if present else 'deleted'}"
     else:
         text = f"{resource} got {field}={present}" if present is not None else f"{resource} lost {field}"
-    who = f"by {author_text(author._asdict())} at {author.at}, in change {author.id}" if author else "outside the files"
+    who = by_whom(author) if author else "outside the files"
+    if drift.is_recreated:
+        who = "when the topic was deleted and created again"
     wanted = f"; the file has {field}={declared}" if declared and field != EXISTENCE and resource.kind != "user" else ""
     return with_units(f"{text} {who}{wanted}")
+
+
+def by_whom(author: Author) -> str:
+    return f"by {author_text(author._asdict())} at {author.at}, in change {author.id}"
 
 
 def _is_password(drift: Difference) -> bool:
@@ -67,6 +73,8 @@ def kept_warning(drift: Difference) -> Consequence:
     option = f"--revert-drift {quote(applied_name(drift.resource))}"
     if _is_password(drift):
         advice = f"to set the declared password, add {option}"
+    elif drift.is_recreated:
+        advice = ""  # `lost_topics.py` advises once for the topic
     elif _has_added_partitions(drift):
         advice = f"partitions cannot be removed, so {_adoption(drift)}"
     elif is_dropped:

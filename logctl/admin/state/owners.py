@@ -26,6 +26,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
+from typing import NamedTuple
 
 from logctl.admin.changes.drift import EXISTENCE
 from logctl.admin.journal.applied import Applied, Claim, applied_name
@@ -49,6 +50,14 @@ def name_of(item: Item) -> str:
 def _group_of(claim: Claim) -> str:
     """Return the claim's group. Release 0.7.0 stored none, and has no name for stdin."""
     return claim.group or (claim.source and f"{claim.source}/{claim.owner}")
+
+
+class Rivals(NamedTuple):
+    """The other owners that declare a resource. `have_overruled`: these files had a claim too, and one of the other
+    owners applied last."""
+
+    owners: Sequence[str]
+    have_overruled: bool
 
 
 class Ownership:
@@ -158,6 +167,18 @@ class Ownership:
             return []
         declaring = {item.owner for item in self._items[name]}
         return [claim for claim in claims if claim.owner not in declaring and not self._has_vanished(claim)]
+
+    def rivals(self) -> dict[str, Rivals]:
+        """Return the declared topics, quotas and users on which the claim of another owner still holds."""
+        found = {}
+        for name, items in self._items.items():
+            if items[0].kind not in ("topics", "quotas", "users"):
+                continue
+            if others := [claim for claim in self._remaining_claims(name) if not self._has_left_file(name, claim)]:
+                claims = self._claims[name]
+                had_claim = any(claim.owner == items[0].owner or claim in self._renewed for claim in claims)
+                found[name] = Rivals(sorted(prose(claim.owner) for claim in others), had_claim and claims[0] in others)
+        return found
 
     # -- what may be removed -------------------------------------------------------------------------------------------
 

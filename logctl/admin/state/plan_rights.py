@@ -34,6 +34,10 @@ _NEEDS: Final = (
     ),
     _Need("to plan a change of a resource", {"quotas": "alter-configs"}, ("alter", "alter-configs", "create")),
 )
+_WIDE_RIGHT: Final = (
+    "; alter-configs on the cluster also allows changing every broker's settings and every user's quotas, so consider "
+    "moving `quotas` to a file that an administrator applies"
+)
 
 
 def name_missing_rights(error: AccessDenied, session: Session, declared: Declared) -> None:
@@ -47,13 +51,15 @@ def name_missing_rights(error: AccessDenied, session: Session, declared: Declare
         return
     grant, hints = ["logctl", "acl", "grant", "--principal", cluster.client.principal or "User:NAME"], []
     for need in _NEEDS:
-        rights, commands = [], []
+        rights, commands, caution = [], [], ""
         for operations, resources, options in _missing_rights(need, declared, on_cluster, on_topics):
             rights.append(f"{join_names(operations)} on {resources}")
             commands.append(f"`{shell_words.join([*grant, *_repeated('--operation', operations), *options])}`")
+            if "--cluster" in options and "alter-configs" in operations:
+                caution = _WIDE_RIGHT
         if rights:
             error.message += f"; {need.purpose}, this user lacks {', and '.join(rights)}"
-            hints.append(f"{need.purpose}, ask an administrator for {' and '.join(commands)}")
+            hints.append(f"{need.purpose}, ask an administrator for {' and '.join(commands)}{caution}")
     error.hint = "; ".join(hints) or error.hint
 
 

@@ -13,6 +13,12 @@ An apply stores its values before its first step, with the values that it replac
 count as applied. A successful apply drops the unconfirmed values.
 
 What an operator has applied from files outside the default branch is drift too (`unmerged.py`).
+
+Where two owners declare a resource, the newcomer's first apply is an edit. From then on, each difference is drift for
+the owner that did not apply last. Keeping that drift records the declared value, so the difference stays drift.
+
+A topic was deleted and created again if it has fewer partitions than were applied, or if the journal has its deletion
+after the last apply.
 """
 
 from __future__ import annotations
@@ -33,6 +39,7 @@ from logctl.admin.journal.shapes import prose
 from logctl.admin.state.authors import Authors
 from logctl.admin.state.commits import Commits
 from logctl.admin.state.compared import Compared
+from logctl.admin.state.owners import Rivals
 from logctl.admin.state.removals import Removals
 from logctl.admin.state.unmerged import Checkout
 from logctl.admin.team.field_values import OPTIONAL, SET, is_same, stored_value
@@ -49,6 +56,7 @@ class LastApplied(NamedTuple):
     commits: Commits = Commits()
     keeps_unrecorded: bool = False
     """The operator protects hotfixes, and the record is the team's, so a first declaration lowers no retention."""
+    rivals: Mapping[str, Rivals] = {}
 
 
 class Comparison:
@@ -71,17 +79,21 @@ class Comparison:
         """Yield the drift that the apply would revert, with the authors that the journal has. `with_added`: also the
         fields that were added, and that the apply leaves."""
         for compared in self._resources:
+            is_recreated, deletion = self._recreation(compared)
+            has_rivals = applied_name(compared.resource) in self._last.rivals
             for difference in self._drift.get(compared.resource, {}).values():
                 stays = self._stays(compared, difference)
                 if stays and not (with_added and self._knows_all_fields(compared)):
                     continue
                 difference = difference._replace(
-                    is_edited=self._is_edited(compared, difference),
+                    is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
+                    is_recreated=is_recreated,
                     is_added=stays,
                     is_unlisted=stays and not compared.is_complete,
                 )
-                is_unmerged = self._is_unmerged(compared, difference)
-                difference = _with_author(difference, self._author(difference), may_be_apply=is_unmerged)
+                may_be_apply = is_recreated or has_rivals or self._is_unmerged(compared, difference)
+                author = deletion if is_recreated else self._author(difference)
+                difference = _with_author(difference, author, may_be_apply=may_be_apply)
                 if compared.entry:
                     yield difference._replace(declaration=_flow_yaml(compared.entry))
                 else:
@@ -109,6 +121,25 @@ class Comparison:
             for compared in unlisting
             for difference in self._drift.get(compared.resource, {}).values()
         )
+
+    def _recreation(self, compared: Compared) -> tuple[bool, JournalledPlan | None]:
+        """Return whether a declared topic with drift was deleted and created again, and the journalled deletion."""
+        resource, entry = compared.resource, self._entry(compared)
+        drift = self._drift.get(resource, {})
+        if resource.kind != "topic" or not (compared.item and compared.present and entry):
+            return False, None
+        has_reverts = any(not self._stays(compared, difference) for difference in drift.values())
+        deletion = self._authors.of_deletion(resource) if self._authors and has_reverts else None
+        if deletion and deletion.at > entry.at:
+            return True, deletion
+        if "partitions" not in drift or applied_name(resource) in self._last.rivals:
+            return False, None  # with rivals, the recorded count may never have been applied
+        present, applied = (as_integer(values.get("partitions") or "0") for values in (compared.present, entry.values))
+        return (present or 0) < (applied or 0), None
+
+    def _is_overruled(self, compared: Compared) -> bool:
+        rivals = self._last.rivals.get(applied_name(compared.resource))
+        return bool(rivals and rivals.have_overruled)
 
     def _knows_all_fields(self, compared: Compared) -> bool:
         """Whether a field that the record lacks was added. Release 0.7.0 recorded only the listed fields."""
@@ -165,7 +196,7 @@ class Comparison:
 
     def _is_drift(self, compared: Compared, difference: Difference) -> bool:
         entry, field = self._entry(compared), difference.field
-        if self._is_unmerged(compared, difference):
+        if self._is_unmerged(compared, difference) or self._is_overruled(compared):
             return True
         if entry is None or not _has_field(entry, field):
             return self._is_unrecorded_drift(compared, difference, entry)
@@ -232,7 +263,8 @@ class Comparison:
             field, present = difference.field, stored_value(difference.field, difference.present)
             if field in drift:
                 if self._stays(compared, difference) or (compared.resource, field) in kept:
-                    values[field] = old.values.get(field) if _has_field(old, field) else values.get(field)
+                    has_own_value = _has_field(old, field) and not self._is_overruled(compared)
+                    values[field] = old.values.get(field) if has_own_value else values.get(field)
             elif self._stays(compared, difference):
                 values[field] = present
             else:

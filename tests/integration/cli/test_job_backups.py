@@ -4,6 +4,8 @@ import re
 import shlex
 
 import pytest
+from confluent_kafka import admin
+from integration.admin.team.test_unmerged import Repository
 from support.clusters.node import running_node
 from support.team import Operator
 
@@ -79,3 +81,57 @@ def test_nothing_is_deleted_without_the_named_store(job, value):
     apply(job, owner, "old")
     assert "are not deleted" in apply(job, owner, "new", code=1).err
     job("topic", "describe", f"{owner}.old")
+
+
+def printed_restores(result):
+    commands = re.findall("`logctl (backup restore [^`]+)`", result.out + result.err)
+    return [*map(shlex.split, dict.fromkeys(commands))]
+
+
+@pytest.mark.parametrize("is_created", [False, True])
+def test_the_creation_of_a_saved_topic_prints_its_restore(node, job, store, tmp_path, is_created):
+    owner = f"back{int(is_created)}"
+    later, colleague = Operator(node.address, tmp_path / "later"), Operator(node.address, tmp_path / "colleague")
+    job.env[VARIABLE] = later.env[VARIABLE] = store
+    assert not printed_restores(apply(job, owner, "old"))
+    job("record", "produce", f"{owner}.old", stdin=b"a\n")
+    apply(job, owner, "new")
+    path = tmp_path / f"{owner}.yaml"
+    path.write_text(path.read_text().replace(".new", ".old"))
+    before, after = printed_restores(later("state", "apply", path, "-y" if is_created else "--dry-run"))
+    colleague(*(after if is_created else before), "-y")
+    assert colleague("record", "consume", f"{owner}.old").out.split() == ["a"]
+
+
+def test_a_topic_that_was_deleted_and_created_again_is_not_offered_for_adoption(node, job, store, tmp_path):
+    job.env[VARIABLE], path = store, tmp_path / "again.yaml"
+    path.write_text("owner: again\ntopics: [{name: again, partitions: 1, configs: {retention.ms: 999999999}}]")
+    words = "state", "apply", path, "--on-drift", "keep", "-y"
+    job(*words)
+    job("record", "produce", "again", stdin=b"a\n")
+    job("topic", "delete", "again", "-y")
+    client = admin.AdminClient({"bootstrap.servers": node.address})
+    client.create_topics([admin.NewTopic("again", 1)])["again"].result(30)
+    for _ in range(2):
+        result = job(*words)
+        text = " ".join((result.out + result.err).split())
+        assert "topic again was deleted by" in text
+        assert "--revert-drift topic/again" in text
+        assert "adopt" not in text
+    job(*printed_restores(result)[0], "-y")
+    assert job("record", "consume", "again").out.split() == ["a"]
+    result = job(*words)
+    assert "created again" not in result.out + result.err
+
+
+def test_an_outdated_clone_lowers_no_retention_unasked(job, tmp_path):
+    (tmp_path / "clone").mkdir()
+    clone = Repository(tmp_path / "clone")
+    words = "state", "apply", clone.root / "kafka", "-y"
+    for retention in ("86400000", "864000000"):
+        clone.merge({"topics": {"aged": {"retention.ms": retention}}})
+        job(*words)
+    clone.git("reset", "-q", "--hard", "HEAD~")
+    clone.git("update-ref", "refs/remotes/origin/main", "HEAD")
+    assert "older than commit" in job(*words, code=5).err
+    job(*words, "--on-drift", "revert")

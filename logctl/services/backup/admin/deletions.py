@@ -12,6 +12,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NotRequired, TypedDict
 
+from logctl.admin.changes.consequence import Consequence, Urgency, warning
 from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
@@ -81,7 +82,11 @@ def _deleted_topic(step: Step) -> str:
 
 
 def with_saving(plan: Plan, session: Session) -> Plan:
-    """Return the plan in which each deletion or trim first saves its topic."""
+    """Return the plan in which each deletion or trim first saves its topic. A plan of state files also warns of the
+    saved records of the topics that it creates."""
+    if files := plan.state_files:
+        saved_before = _saved_namesakes(plan, session)
+        plan = plan._replace(state_files=files._replace(consequences=(*saved_before, *files.consequences)))
     names = tuple(dict.fromkeys(filter(None, map(_deleted_topic, plan.steps))))
     if not names:
         return plan
@@ -121,6 +126,31 @@ def with_saving(plan: Plan, session: Session) -> Plan:
 
     warnings = (*plan.warnings, *_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted))
     return plan._replace(steps=tuple(map(saving, plan.steps)), warnings=warnings)
+
+
+def _saved_namesakes(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield a warning for each created topic of which the store has records. Only a creation reads the store, and a
+    store that cannot be read stops no creation."""
+    if not (names := [step.arguments["name"] for step in plan.steps if step.action == "topic.create"]):
+        return
+    from logctl.services.backup.model.selection import used_namesakes
+
+    with suppress(LogctlError):
+        location = StoreOptions().locate(session)
+        store = open_backups(location, session)
+        points = [point for point in store.points().points if point["cluster_id"] == session.cluster.cluster_id]
+        for name in names:
+            if point := next(used_namesakes(points, name, store.index), None):
+                restore = f"{_restore_from(location)} --topic {name} --point {point['id']}"
+                before, after = (command_for(session.target, words) for words in (restore, f"{restore} --replace"))
+                yield warning(
+                    "saved-records",
+                    f"this plan creates topic {name} empty, but {store.url} has records of its deleted namesake",
+                    f"to get the records back, run `{before}` before the apply, or stop the topic's clients and run "
+                    f"`{after}` afterwards",
+                    topic=name,
+                    point=point["id"],
+                )._replace(urgency=Urgency.FIRST)
 
 
 def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[str]:

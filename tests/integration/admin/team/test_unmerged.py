@@ -109,11 +109,16 @@ def test_without_git_nothing_is_marked(site, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("is_edited", "on_drift", "is_refused"),
-    [(True, None, True), (True, "revert", False), (False, "keep", True), (False, None, False)],
+    ("merged", "is_edited", "on_drift", "is_refused"),
+    [
+        (SHORT, True, None, True),
+        (LONG, True, "revert", False),
+        (SHORT, False, "keep", True),
+        (SHORT, False, None, False),
+    ],
 )
-def test_an_outdated_checkout_does_not_take_back_merged_changes_unasked(site, is_edited, on_drift, is_refused):
-    site.merge({"topics": {"a": LONG}, "readers": ["web"]})
+def test_an_outdated_checkout_does_not_take_back_merged_changes_unasked(site, merged, is_edited, on_drift, is_refused):
+    site.merge({"topics": {"a": merged}, "readers": ["web"]})
     assert not site.run("job").unprompted_refusal
     site.git("reset", "-q", "--hard", "HEAD~")
     site.git("update-ref", "refs/remotes/origin/main", "HEAD")
@@ -122,6 +127,7 @@ def test_an_outdated_checkout_does_not_take_back_merged_changes_unasked(site, is
     plan = site.plan(site.root / "kafka", operator="ada", on_drift=on_drift)
     assert plan.state_files.consequences[0].kind == "outdated-checkout"
     assert bool(plan.unprompted_refusal) == is_refused
+    assert ("--on-drift revert" in plan.state_files.consequences[0].advice) == is_refused
 
 
 @pytest.mark.parametrize("hotfix", HOTFIXES.values(), ids=HOTFIXES)

@@ -27,7 +27,7 @@ def journalled(at, *, by_files=False, release="0.7.0"):
 
 def verdict(declared, applied, present, *, unconfirmed=(), author=None, deletes=False):
     entry = Applied("topic/t", values(applied), True, dict(unconfirmed), sorted(values(applied)), "a", at="5")
-    authors = SimpleNamespace(of=lambda difference: author)
+    authors = SimpleNamespace(of=lambda difference: author, of_deletion=lambda resource: None)
     compared = Compared(
         TOPIC, "a", values(declared), values(present), is_complete=True, item=SimpleNamespace(where="f:1")
     )

@@ -1,0 +1,161 @@
+"""Words the notes and warnings of a state plan."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.changes.consequence import Consequence, Severity, Urgency, warning
+from logctl.admin.changes.drift import Difference, OnDrift
+from logctl.admin.changes.operation import Plan, StateFiles
+from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.journal.applied import applied_name
+from logctl.admin.listings.wording import counted, join_names
+from logctl.admin.state.files import Declared
+from logctl.admin.state.foreign_topics import skipped_user_losses
+from logctl.admin.state.kind_plan import KindPlan
+from logctl.admin.state.three_way import LastApplied
+from logctl.admin.state.topic_plans import declared_topics
+from logctl.client.admin.configs import OF_A_MOVE
+from logctl.common.errors import Declined
+
+if TYPE_CHECKING:
+    from logctl.admin.state.plan import ApplyState
+
+MATCHES: Final = "the cluster already matches the state files"
+_OUTDATED: Final = "outdated-checkout"
+_OTHER_OWNER_ADVICE: Final = "name it under `unmanaged`, or delete it with --on-drift revert"
+_PASSWORD_ADVICE: Final = "to apply a changed password, add --set-passwords or run `logctl user alter`"
+
+
+def with_remarks(whole: Plan, state: ApplyState, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
+    """Return the plan with its note, and with the warnings about what the plan leaves or has not compared."""
+    removals = state.declared.removals
+    strays = [sentence for part in parts for sentence in part.strays]
+    left_behind = [sentence for part in parts for sentence in part.left_behind]
+    unverified = [sentence for part in parts for sentence in part.unverified]
+    unverified += state.ownership.doubts() if state.ownership else ()
+    unverified += (
+        f"topic {name} is no longer declared, and cannot be removed: {error.message}; "
+        "to let go of it, name it under `unmanaged`"
+        for name, error in state.hidden_topics.items()
+    )
+    of_others = [thing for part in parts for thing in part.of_others.values()] if removals.deletes else []
+    if removals.deletes:
+        unverified += _uncompared_settings(state.declared, snapshot)
+    remarks = [*_leftovers(left_behind, strays)]
+    leftovers = [remark.sentence for remark in remarks]
+    if removals.overrules_others:
+        remarks += (warning("other-owner", f"--delete deletes {thing}") for thing in of_others)
+    else:
+        unverified += (f"--delete keeps {thing}; {_OTHER_OWNER_ADVICE}" for thing in of_others)
+    note = _unchanged_note(strays, left_behind, unverified)
+    if names := join_names(name for part in parts for name in part.uncompared):
+        sentence = f"a cluster does not reveal passwords, so those declared for {names} were not compared"
+        if whole.steps or strays or left_behind or unverified or state.declared.kept:
+            unverified.insert(0, f"{sentence}; {_PASSWORD_ADVICE}")
+            remarks.append(Consequence("passwords-not-compared", Severity.NOTE, unverified[0]))
+        else:
+            note = f"no differences found; the passwords of {names} were not compared (--set-passwords sets them)"
+    if state.declared.skipped:
+        remarks += skipped_user_losses(whole, state.declared.files, state.declared.skipped)
+        note = f"{note.replace(MATCHES, 'no differences found')}; {state.declared.skipped}"
+    return whole._replace(
+        notes=() if whole.steps else (note,),
+        warnings=(
+            *state.declared.warnings,
+            *(warning for part in parts for warning in part.warnings),
+            *unverified,
+            *whole.warnings,
+            *leftovers,
+        ),
+        state_files=StateFiles(drift=(), consequences=tuple(remarks)),
+        wants=whole.wants._replace(settings=(), configs=whole.wants.topics != ()),
+    )
+
+
+def first_apply_warnings(
+    edits: Sequence[Difference], last: LastApplied, on_drift: str | None
+) -> tuple[Consequence, ...]:
+    """Warn if the operator relies on applied values that are not there, as in a job without a shared journal."""
+    replacing = (edit.resource for edit in edits if edit.present is not None)
+    unrecorded = sorted({str(resource) for resource in replacing if applied_name(resource) not in last.entries})
+    if not (unrecorded and on_drift in (OnDrift.KEEP, OnDrift.REFUSE)):
+        return ()
+    message = f"no earlier apply of {join_names(unrecorded)} is recorded, so each difference there is an edit"
+    return (warning("first-apply", message, "check that the plan replaces no hotfix"),)
+
+
+def rival_warnings(differences: Iterable[Difference], last: LastApplied) -> Iterator[Consequence]:
+    """Yield a warning for each differing resource that another owner declares too."""
+    for resource in dict.fromkeys(difference.resource for difference in differences):
+        if rivals := last.rivals.get(applied_name(resource)):
+            yield warning(
+                "declared-twice",
+                f"{resource} is also declared by owner {join_names(rivals.owners)}",
+                "agree on the values, or let one owner remove its entry and apply its files",
+                resource=resource._asdict(),
+                owners=list(rivals.owners),
+            )
+
+
+def of_outdated_checkout(files: StateFiles, last: LastApplied) -> StateFiles:
+    """Add the warning about a checkout that lacks the last applied commit. -y does not confirm such a plan if the
+    files were edited, or if the operator wants to protect the changes of others. Whether records are deleted is known
+    only after the assessment, so `drift_guard.py` refuses that case."""
+    message = (
+        f"these files are older than commit {last.commits.missing[:12]}, which was applied last, so the plan may "
+        "take back merged changes"
+    )
+    advice = "unless you mean to go back to these files, update the checkout with `git pull` and apply that"
+    outdated = warning(_OUTDATED, message, advice)._replace(urgency=Urgency.FIRST)
+    files = files._replace(consequences=(outdated, *files.consequences))
+    protects = files.on_drift in (OnDrift.KEEP, OnDrift.REFUSE)
+    return refused_if_outdated(files) if protects or (files.on_drift is None and last.checkout.differs) else files
+
+
+def refused_if_outdated(files: StateFiles) -> StateFiles:
+    """Make -y refuse the plan, if the plan has the warning about an outdated checkout."""
+    outdated = next((entry for entry in files.consequences if entry.kind == _OUTDATED), None)
+    if outdated is None:
+        return files
+    advice = "update the checkout with `git pull`; --on-drift revert applies the old files as they are"
+    others = (entry for entry in files.consequences if entry is not outdated)
+    return files._replace(
+        consequences=(outdated._replace(advice=advice), *others),
+        unprompted_refusal=Declined(f"nothing was changed, because {outdated.message}", advice),
+    )
+
+
+def _leftovers(left_behind: Sequence[str], strays: Sequence[str]) -> Iterator[Consequence]:
+    """Yield a warning for each undeclared thing that stays."""
+    for kind, things, clause, advice in (
+        ("left-behind", left_behind, "is no longer declared, and stays", "--prune removes it"),
+        ("undeclared", strays, "is not declared in the state files", "--delete would delete it"),
+    ):
+        for thing in things:
+            remark = warning(kind, f"{thing} {clause}", advice)
+            yield remark._replace(urgency=Urgency.LAST, replaces=(remark.sentence,))
+
+
+def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str]:
+    """Yield a warning for the topics that have settings of their own, but are declared without `configs`."""
+    topics = [snapshot.topics.get(wanted.name) for wanted, _ in declared_topics(declared) if wanted.configs is None]
+    if names := [topic.name for topic in topics if topic and set(topic.configs or ()).difference(OF_A_MOVE)]:
+        yield (
+            f"the settings of {join_names(names)} are neither compared nor removed: declare `configs`, or `configs: "
+            f"{{}}`"
+        )
+
+
+def _unchanged_note(strays: Sequence[str], left_behind: Sequence[str], unverified: Sequence[str]) -> str:
+    """Return the note of a plan without steps, which claims a match only if nothing was left out."""
+    remarks = []
+    if left_behind:
+        remarks.append(f"the files have left {counted(len(left_behind), 'item')} behind, which --prune removes")
+        remarks.append("to let go of a resource without removing it, name it under `unmanaged`")
+    if strays:
+        remarks.append(f"the cluster has {counted(len(strays), 'undeclared item')}, which only --delete removes")
+    if unverified:
+        remarks.append("the declarations hold, apart from what was left out")
+    return "; ".join(remarks) or MATCHES
