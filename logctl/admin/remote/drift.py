@@ -66,7 +66,7 @@ def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool
     found, hosts = _without_decommissioned(session, found), _with_present_voters(session, hosts, found)
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     items += _build_differences(hosts, builds)
-    of_brokers, remedies, uncompared = _compared_with_brokers(session, hosts, found)
+    of_brokers, remedies, uncompared = _compared_with_brokers(session, hosts, found, builds)
     edited = {(item["node"], item["name"]) for item in items if item["file"] == "settings"}
     # A file that differs from the inventory is corrected before a restart, so the file's row is enough.
     items += (row for row in of_brokers if row["file"] != "running" or (row["node"], row["name"]) not in edited)
@@ -86,7 +86,7 @@ def drift_view(session: Session, names: Sequence[str], *, must_be_complete: bool
 
 
 def _compared_with_brokers(
-    session: Session, hosts: Mapping[str, RemoteHost], found: SiteSurvey
+    session: Session, hosts: Mapping[str, RemoteHost], found: SiteSurvey, builds: SiteBuilds
 ) -> tuple[list[MachineDifference], list[str], dict[str, str]]:
     """Return the nodes that another machine runs, the pending restarts and the overridden settings as rows, the
     sentences that explain them, and why each silent broker was not compared."""
@@ -101,7 +101,8 @@ def _compared_with_brokers(
     for name, file in files.items():
         host, path = hosts[name], places_of(hosts[name]).settings
         node_id, lines = int(host.node_id or 0), setting_lines(found.machines[name].settings_text or "", name)
-        for setting, started in awaiting_restart(file, running.brokers.get(node_id, {})):
+        is_translated = name in builds.machines and EngineFlags.in_words(builds.machines[name].words or ()).translate
+        for setting, started in awaiting_restart(file, running.brokers.get(node_id, {}), is_translated=is_translated):
             shown, wanted = (None if text is None else masked(setting, text) for text in (started, file.get(setting)))
             rows.append(_row(name, "running", path, (lines.get(setting), setting, shown, wanted, False)))
             pending.append(name)

@@ -53,12 +53,20 @@ def read_running_settings(session: Session) -> RunningSettings:
     return RunningSettings({node: {config.name: config for config in configs} for node, configs in answers.items()})
 
 
-def awaiting_restart(file: Settings, running: Mapping[str, Config]) -> Iterator[tuple[str, str | None]]:
+def awaiting_restart(
+    file: Settings, running: Mapping[str, Config], *, is_translated: bool = False
+) -> Iterator[tuple[str, str | None]]:
     """Yield each setting that has changed in the file since the broker started, with the value at that start.
 
     Secrets, variables and settings that the broker does not report cannot be compared. A removed line counts only for
-    the settings that brokers share, because the start of a node adds other settings.
+    the settings that brokers share, because the start of a node adds other settings. `is_translated`: the broker is
+    Apache Kafka, which has started with a translation of the file.
     """
+    if is_translated:
+        from logctl.local.apache.translation import expected_at_start
+
+        at_start = {name: text for name, config in running.items() if (text := file_value(config)) is not None}
+        file = expected_at_start(file, at_start)
     for name in dict.fromkeys((*file, *SHARED_NAMES)):
         config, value = running.get(name), file.get(name)
         if config is None or name == BOOTSTRAP_SERVERS or not _is_comparable(config, value):

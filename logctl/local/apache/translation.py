@@ -6,7 +6,8 @@ and has a few of its own. References to config providers stay references, so no 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -20,10 +21,14 @@ from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.local.apache.tiering import is_own_tier_setting
 from logctl.security.sasl.jaas import SCRAM_MODULE
+from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 _STORES: Final = ("ssl.keystore", "ssl.truststore")
 _INLINE_PEM: Final = {"ssl.keystore.key": "ssl.keystore.type", "ssl.truststore.certificates": "ssl.truststore.type"}
 _INTERNAL_TOPICS: Final = ("transaction.state.log", "share.coordinator.state.topic")
+_OFFSETS_FACTOR: Final = "offsets.topic.replication.factor"
+_FACTORS: Final = (_OFFSETS_FACTOR, *(f"{prefix}.replication.factor" for prefix in _INTERNAL_TOPICS))
+_MIN_ISRS: Final = tuple(f"{prefix}.min.isr" for prefix in _INTERNAL_TOPICS)
 
 
 def for_apache(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
@@ -55,6 +60,38 @@ def for_apache(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
     return derived | texts | _listeners(settings)
 
 
+def expected_at_start(file: Mapping[str, str], started: Mapping[str, str]) -> dict[str, str]:
+    """Return what a start would make of the settings file of another machine, whose Apache Kafka has `started` with
+    the given settings.
+
+    What only that machine can derive is taken from `started`: the entries of listeners that the file leaves out,
+    values behind config providers, and whether the plugin for tiered storage is usable.
+    """
+    taken = [SWITCH_SETTING] if URL_SETTING in file else []
+    factors = [ConfigFileEntry(name, file[name], name) for name in _FACTORS if name in file]
+    derived: dict[str, str] = {}
+    if _OFFSETS_FACTOR in file and all(entry.text.strip().isdecimal() for entry in factors):
+        with suppress(UsageError):  # a value out of range differs from the running value in any case
+            derived = _internal_topics(Settings.of(factors))
+    else:
+        taken += (name for name in (*_FACTORS[1:], *_MIN_ISRS) if name not in file)
+    for name, separator in (("listener.security.protocol.map", ":"), ("advertised.listeners", "://")):
+        stated, running = (_by_listener(texts.get(name, ""), separator) for texts in (file, started))
+        if all(_completes(running[listener], stated[listener]) for listener in stated.keys() & running.keys()):
+            taken.append(name)
+    return derived | dict(file) | {name: started[name] for name in taken if name in started}
+
+
+def _by_listener(text: str, separator: str) -> dict[str, str]:
+    entries = (entry.strip().upper().partition(separator) for entry in text.split(","))
+    return {listener.strip(): value.strip() for listener, _, value in entries}
+
+
+def _completes(running: str, stated: str) -> bool:
+    """Return whether the running entry is the stated entry; an address without a host gets the machine's name."""
+    return running.endswith(stated) if stated.startswith(":") else running == stated
+
+
 def _is_own(name: str) -> bool:
     setting = catalogue.broker_settings().get(SHORTHANDS.get(name, name))
     return setting is not None and "o" in setting.marks and not is_own_tier_setting(name)
@@ -73,7 +110,7 @@ def _listeners(settings: Settings) -> dict[str, str]:
 
 def _internal_topics(settings: Settings) -> dict[str, str]:
     """A logctl node fits their replicas to the size of the cluster; Apache Kafka would wait for three brokers."""
-    factor = settings.integer("offsets.topic.replication.factor")
+    factor = settings.integer(_OFFSETS_FACTOR)
     derived: dict[str, str] = {}
     for prefix in _INTERNAL_TOPICS:
         own = settings.integer(name) if settings.is_set(name := f"{prefix}.replication.factor") else factor

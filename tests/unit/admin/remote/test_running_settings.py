@@ -8,6 +8,8 @@ from logctl.admin.nodes.shared_settings import inherited_settings
 from logctl.admin.remote.inventory_lines import inventory_advice
 from logctl.admin.remote.running_settings import RunningSettings, awaiting_restart, overrides
 from logctl.client.admin.configs import Config, Layer
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.local.apache.translation import for_apache
 
 HOURS, MS, FILE = "log.retention.hours", "log.retention.ms", "settings file"
 
@@ -59,3 +61,33 @@ def test_the_advice_is_yaml_with_the_settings_that_the_inventory_lacks():
     host = RemoteHost("k1", "k1", settings={HOURS: "1"})
     [advice] = inventory_advice({HOURS: "1", "log.cleanup.policy": "compact,delete"}, [host], is_for_all=True)
     assert yaml.safe_load(advice.split("`")[1]) == {"settings": {"log.cleanup.policy": "compact,delete"}}
+
+
+MAP, ADVERTISED = "listener.security.protocol.map", "advertised.listeners"
+TRANSLATED = {
+    "node.id": "1",
+    "log.dirs": "/data",
+    "process.roles": "broker,controller",
+    "controller.listener.names": "CONTROLLER",
+    "controller.quorum.voters": "1@k1:9093",
+    "inter.broker.listener.name": "CLIENTS",
+    "listeners": "CLIENTS://k1:9092,CONTROLLER://k1:9093",
+    ADVERTISED: "CLIENTS://k1:9092",
+    MAP: "CONTROLLER:PLAINTEXT,UNUSED:SSL,CLIENTS:PLAINTEXT",
+    "offsets.topic.replication.factor": "3",
+}
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {},
+        {ADVERTISED: "CLIENTS://k2:9092"},
+        {MAP: "CONTROLLER:PLAINTEXT,CLIENTS:SSL"},
+        {"transaction.state.log.min.isr": "1"},
+    ],
+)
+def test_only_edits_of_a_translated_file_await_a_restart(edit):
+    started = for_apache([ConfigFileEntry(name, text, name) for name, text in TRANSLATED.items()])
+    broker = {name: running(name, (text, FILE))[name]._replace(type="string") for name, text in started.items()}
+    assert dict(awaiting_restart(TRANSLATED | edit, broker, is_translated=True)) == {n: started[n] for n in edit}
