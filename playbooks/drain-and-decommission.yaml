@@ -10,6 +10,11 @@ parameters:
   allow: {type: list, description: "Comma-separated safety checks that may fail, such as racks or disk.", default: []}
   data: {type: text, description: The data folder of a local node; by default your own data folder., default: null}
 steps:
+  - name: broker ${node} is running, or holds no replicas
+    check: brokers.exists(b, b.id == node) || !partitions.exists(p, node in p.replicas)
+    otherwise: >-
+      broker ${node} is down; start the broker and run the playbook again, or copy its replicas to the other brokers
+      with `logctl node decommission ${node} --drain`, or to a new broker with the playbook replace-dead-broker
   - name: no replica is missing
     check: cluster.under_replicated == 0
     otherwise: wait until every replica is in sync; `logctl cluster health` shows which are not

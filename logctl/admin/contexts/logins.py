@@ -73,6 +73,14 @@ class LoginProperties:
             return resolve(self.options[option], f"{_JAAS}: {option}", self.ask)
         return self.values.secret(name, self.ask)
 
+    def place(self, name: str, option: str) -> str:
+        """Return the file and line of client properties that hold the value itself; empty for any other source."""
+        is_in_module = self._is_in_module(name, option)
+        given = self.values.get(_JAAS if is_in_module else name)
+        if given is None or not given.is_from_file or is_reference(given.value):
+            return ""
+        return "" if is_in_module and is_reference(self.options[option]) else given.origin
+
     def _is_in_module(self, name: str, option: str) -> bool:
         return option in self.options and self.values.latest(name, _JAAS) != name
 
@@ -99,7 +107,8 @@ def _password(given: LoginProperties) -> SaslLogin:
         except UsageError as error:
             hint = f"set sasl.password to {WAYS}"
             raise UsageError(f"no password was given for user {user}: {error.reason}", hint) from None
-    return Login(given.mechanism, user, password, is_token=given.options.get("tokenauth", "").lower() == "true")
+    is_token = given.options.get("tokenauth", "").lower() == "true"
+    return Login(given.mechanism, user, password, is_token, given.place("sasl.password", "password"))
 
 
 def _kerberos(given: LoginProperties) -> SaslLogin:

@@ -112,7 +112,8 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
     if "ExecStart" not in unit_entries(text):
         raise OperationFailed(
             f"{host.name} has no systemd unit {path} that was written by `logctl node install`",
-            "for nodes not installed by `logctl node install`, use `logctl node restart --rolling --before COMMAND` "
+            f"if the machine was wiped, run `logctl node install {host.name}`, or delete {host.name} from the "
+            "inventory; for nodes that were installed otherwise, use `logctl node restart --rolling --before COMMAND` "
             "with a COMMAND that installs the new software",
         )
     return text

@@ -27,7 +27,7 @@ from logctl.admin.remote.lost_machines import lost_machines
 from logctl.admin.remote.machines import machines_of, observe_each
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.registration import on_own_machine
-from logctl.admin.remote.survey import decommissioned, survey
+from logctl.admin.remote.survey import decommissioned, not_installed, survey
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -180,13 +180,17 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
 def _in_use(
     session: Session, nodes: RemoteNodes, hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: bool
 ) -> list[RemoteHost]:
-    """Return the machines without decommissioned nodes, which the quorum's leader lists as observers for minutes."""
+    """Return the machines without those of removed nodes, which the quorum's leader lists as observers for minutes."""
     found = survey(nodes, [host for host in hosts if host.node_id not in facts.members])
     left_out = {name for name, machine in found.machines.items() if machine.is_decommissioned}
     if are_named and left_out:
         raise decommissioned(nodes.hosts[min(left_out)])
     if not are_named:
         left_out |= lost_machines(session, nodes.hosts, found.failures, facts.members)
+        for name, machine in found.machines.items():
+            if machine.is_empty and name not in left_out and not service_run(nodes, nodes.hosts[name]):
+                session.cluster.warn_operator(f"{name} is left out: {not_installed(nodes.hosts[name]).with_hint()}")
+                left_out.add(name)
     return [host for host in hosts if host.name not in left_out]
 
 

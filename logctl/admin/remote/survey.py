@@ -42,6 +42,11 @@ class MachineSurvey(NamedTuple):
         """Whether the machine lacks the settings or the formatted log directory of a node."""
         return self.settings_text is None or self.cluster_id is None
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether the machine has neither the settings, nor the unit, nor the data of a node."""
+        return self.settings_text is None and self.unit_text is None and self.cluster_id is None
+
     def unformatted(self, paths: Sequence[str]) -> tuple[str, ...]:
         return tuple(path for path in paths if self.directories.get(path, "formatted") != "formatted")
 
@@ -94,6 +99,14 @@ def decommissioned(host: RemoteHost) -> OperationFailed:
     return OperationFailed(
         f"node {host.node_id} on {host.name} was decommissioned",
         f"install the machine again with `logctl node install {host.name}`, or remove it from the inventory",
+    )
+
+
+def not_installed(host: RemoteHost) -> OperationFailed:
+    """Return the refusal of a command that needs the node on an empty machine."""
+    return OperationFailed(
+        f"nothing is installed on {host.name}: {places_of(host).home} has no node, and no log directory has data",
+        f"install the machine with `logctl node install {host.name}`, or delete {host.name} from the inventory",
     )
 
 

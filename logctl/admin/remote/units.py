@@ -27,7 +27,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.registration import on_own_machine
 from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import host_named, service_run
-from logctl.admin.remote.survey import MachineSurvey, decommissioned, refuse_other_service, survey_of
+from logctl.admin.remote.survey import MachineSurvey, decommissioned, not_installed, refuse_other_service, survey_of
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
@@ -167,7 +167,12 @@ def _start(session: Session, nodes: RemoteNodes, host: RemoteHost) -> bool:
         raise decommissioned(host)
     refuse_other_service(host, machine)
     verify_identity(nodes, host, service_run(nodes, host).partition("-")[0], session.expected_cluster_id)
-    last_event(nodes.service([host.name], "start"))
+    try:
+        last_event(nodes.service([host.name], "start"))
+    except OperationFailed as error:
+        if machine.is_empty:
+            raise not_installed(host) from error
+        raise
     return "broker" in (roles_in(machine.settings) if machine.settings else host.roles or ("broker",))
 
 
@@ -183,6 +188,8 @@ def _wait_until_joined(session: Session, nodes: RemoteNodes, host: RemoteHost, i
         if session.deadline.cancelled:
             raise Cancelled("waiting for the nodes was cancelled; the nodes continue to start")
         if not run or service_run(nodes, host) != run:
+            if survey_of(nodes, host).is_empty:  # not refused earlier: a unit of the operator's own has other files
+                raise not_installed(host)
             raise OperationFailed(f"{host.name}: the process of systemd unit {host.service} ended during startup", log)
         if session.deadline.expired:
             raise DeadlineExceeded(

@@ -41,6 +41,8 @@ def user_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
         had_password = before is not None and any(before["mechanisms"].values())
         if had_password and f"User:{resource.name}" == session.cluster.client.principal:
             message = f"you are logged in as user {resource.name}: your next login may fail"
+            if place := session.cluster.client.password_place:
+                message += f" until you update the login in {place}"
             yield warning("own-login-changed", message, user=resource.name)
     if not deleted and not created:
         return

@@ -58,6 +58,8 @@ def named_folder(bootstrap: str | None, context_name: str | None, data: Path | N
         return data
     named = bootstrap or f"context {context_name}"
     if not folders:
+        if context_name is not None and load().named(context_name).nodes:
+            raise UsageError(f"{named} lists machines, and has no data folder", _for_machines(context_name))
         raise UsageError(
             f"no data folder on this machine is known for {named}",
             "give the folder with --data DIR; `logctl node list` shows the nodes of any cluster",
@@ -77,6 +79,23 @@ def folder_of_current_context() -> Path | None:
             if any(node.log_dir in log_dirs for node in known_folders.nodes_of(folder)):
                 return folder
     return None
+
+
+def note_about_machines() -> str | None:
+    """Return which commands show the nodes of the current context, or None if that context lists no machines."""
+    with suppress(LogctlError):
+        contexts = load()
+        name = os.environ.get(CONTEXT_VARIABLE) or contexts.current
+        if name and contexts.named(name).nodes:
+            return f"context {name} lists machines, and `node status` shows only local nodes; {_for_machines(name)}"
+    return None
+
+
+def _for_machines(context_name: str) -> str:
+    return (
+        f"`logctl node list -C {context_name}` shows the running nodes, and `logctl node diff -C {context_name}` "
+        "what is installed on the machines"
+    )
 
 
 def _nodes_of_context(context: Context) -> list[LocalNode]:

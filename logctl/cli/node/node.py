@@ -421,12 +421,15 @@ def status(
         data = named_folder(bootstrap, context, data)
     folder = (data or local_nodes.data_home()).absolute()
     nodes = lifecycle.status(folder)
+    about_machines = None
     if not (nodes or data):
-        from logctl.cli.node.local_logs import folder_of_current_context
+        from logctl.cli.node.local_logs import folder_of_current_context, note_about_machines
 
         folder = folder_of_current_context() or folder
-        nodes = lifecycle.status(folder)
-    if not nodes:
+        nodes, about_machines = lifecycle.status(folder), note_about_machines()
+    if about_machines:
+        note(about_machines)
+    elif not nodes:
         note(f"there is no node in {folder}; start a node with `logctl up`, or name another folder with --data DIR")
     options = load(folder)
     items = [_item(node, options) for node in nodes]

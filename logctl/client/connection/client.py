@@ -124,6 +124,11 @@ class Client:
         return f"User:{login.user}" if isinstance(login, Login) and not login.is_token else None
 
     @property
+    def password_place(self) -> str:
+        """The file and line of client properties that hold the login's password; empty for any other source."""
+        return getattr(self._access.login, "place", "")
+
+    @property
     def uses_iam(self) -> bool:
         """Whether the login is an identity of AWS IAM."""
         return getattr(self._access.login, "is_iam", False)

@@ -40,18 +40,21 @@ class SaslLogin(Protocol):
 
 
 class Login(NamedTuple):
-    """A login with a password. `is_token`: user and password are id and HMAC of a delegation token."""
+    """A login with a password. `is_token`: user and password are id and HMAC of a delegation token. `place`: the
+    file and line that hold the password, if a file of client properties does."""
 
     mechanism: str
     user: str
     password: Secret
     is_token: bool = False
+    place: str = ""
 
     @property
     def refusal_hint(self) -> str:
         if self.is_token:
             return "the delegation token may have expired: `logctl token list` shows the expiry times"
-        return "check the user name and the password; the broker does not report which is wrong"
+        place = f" in {self.place}" if self.place else ""
+        return f"check the user name and the password{place}; the broker does not report which is wrong"
 
     def dialogue(self, host: str) -> Dialogue:
         if self.mechanism == "PLAIN":
