@@ -54,6 +54,7 @@ NEEDED: dict[str, str] = {
     "backup verify": "--store .",
     "backup prune": "--store .",
     "backup restore": "--store .",
+    "cluster health --remind": "--watch 30s --notify env:CHAT_URL",
     "cluster mute": "cause --reason r",
     "node switch-engine": "--to apache",
     **dict.fromkeys(("node drain", "node undrain", "node decommission", "node fill"), "1"),
