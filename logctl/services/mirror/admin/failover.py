@@ -118,7 +118,7 @@ class FailOverMirror(NamedTuple):
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
                 raise catch_up.refusal(changed, follow_hint(mirror.control))
             mirror = read_mirror(target, name, deadline)
-        if mirror.definition.copies_schemas and stage is FailoverStage.ACTIVE:
+        if stage is FailoverStage.ACTIVE:
             from logctl.services.mirror.admin.record_schemas import schema_warnings
 
             warnings += schema_warnings(session, reading, mirror, account.mirrored_topics())

@@ -1,6 +1,6 @@
 """Finds the records whose schema ids the target's registry cannot resolve.
 
-A record can have the id of a subject that is excluded, or that conflicts with the target's registry. Besides, a
+A record can have the id of a subject that is not copied, or that conflicts with the target's registry. Besides, a
 record reaches the target before its schema does. `mirror verify` checks every copied record, and the failover the
 newest records of each partition.
 
@@ -14,6 +14,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.listings.wording import join_names
@@ -28,11 +29,13 @@ from logctl.schemas.codecs.id_headers import id_header
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.schemas.registry_loader import MissingReference, SchemaLoader
+from logctl.services.mirror.admin.catch_up import FailoverRefused
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.schema_ids import all_versions, reservation_warnings, shared_ids_warnings
 from logctl.services.mirror.admin.schemas import mirror_registries, wanted_subjects
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.registry.admin.connection import registry_of
+from logctl.services.registry.plugin import REGISTRY
 
 _HEADER_BYTES: Final = 5
 _LONG_BYTES: Final = 8
@@ -192,24 +195,43 @@ class SchemaIdCheck:
         return True
 
 
+def compares_registries(session: Session, reading: Session | None, mirror: FoundMirror) -> bool:
+    """Return whether the records' ids are checked: with --schemas, or if the target has a registry that is not the
+    source's. `reading` is None if the source is lost."""
+    if mirror.definition.copies_schemas:
+        return True
+    target = find_service(session, REGISTRY)
+    if target is None or reading is None:
+        return target is not None
+    source = find_service(reading, REGISTRY)
+    return source is not None and set(source.urls).isdisjoint(target.urls)
+
+
 # -- the failover ------------------------------------------------------------------------------------------------------
 
 
 def schema_warnings(session: Session, reading: Session | None, mirror: FoundMirror, topics: set[str]) -> list[str]:
     """Return a failover's warnings about the schemas. `reading` is None if the source is lost. `topics`: the
-    mirrored topics that the account names."""
-    warnings = [] if reading is not None else [_last_check_sentence(mirror)]
+    mirrored topics that the account names. Raises FailoverRefused if a mirror without --schemas has copied records
+    whose ids are other schemas on the target. With --schemas only an excluded subject has such ids, by the operator's
+    choice."""
+    copies_schemas = mirror.definition.copies_schemas
+    warnings = [_last_check_sentence(mirror)] if reading is None and copies_schemas else []
     try:
+        if not compares_registries(session, reading, mirror):
+            return []
         session.deadline.renew()
         topics = topics | {topic for topic, _ in read_positions(session.cluster, mirror.name, session.deadline)}
         if reading is None:
-            warnings += _without_source(session, {mirror.definition.target_topic(topic) for topic in topics})
+            copies = {mirror.definition.target_topic(topic) for topic in topics}
+            warnings += _without_source(session, copies) if copies_schemas else _uncompared(session, copies)
         else:
             source, target = mirror_registries(reading, session, session.deadline)
-            warnings += shared_ids_warnings(source, target, session.cluster.cluster_id or "")
-            warnings += wanted_subjects(source, target, mirror.definition, topics).warnings
-            warnings += _with_source(reading, SchemaIdCheck(source, target), topics)
-    except Cancelled:
+            if copies_schemas:
+                warnings += shared_ids_warnings(source, target, session.cluster.cluster_id or "")
+                warnings += wanted_subjects(source, target, mirror.definition, topics).warnings
+            warnings += _with_source(reading, SchemaIdCheck(source, target), topics, mirror)
+    except (Cancelled, FailoverRefused):
         raise
     except LogctlError as error:
         warnings.append(f"it is unknown whether the target's registry has the records' schema ids: {error.message}")
@@ -223,12 +245,21 @@ def _last_check_sentence(mirror: FoundMirror) -> str:
     return f"the mirror last compared the schema registries {when}; schemas that are newer are not copied"
 
 
-def _with_source(reading: Session, check: SchemaIdCheck, topics: Collection[str]) -> list[str]:
+def _with_source(reading: Session, check: SchemaIdCheck, topics: Collection[str], mirror: FoundMirror) -> list[str]:
     """The sample is the source's, because the newest records may not be copied yet."""
     if not check.suspects:
         return []
     uses, warnings = _sample(reading, topics, check.suspects)
     unresolved = check.unresolved(uses)
+    if unresolved.different and not mirror.definition.copies_schemas:
+        misread = {use.topic for use in uses if use.id in unresolved.different}
+        raise FailoverRefused(
+            f"cannot fail over mirror {mirror.name}: {_newest_records(misread)} would be decoded wrongly, because the "
+            f"target's registry has another schema than the source's for {_ids_text(unresolved.different)}",
+            "let the applications keep the source's registry, and fail over with "
+            f"-X schema.registry.url={shell_words.quote(','.join(registry_of(reading).service.urls))}; or set an empty "
+            "registry in the target's context, and first run the mirror with --schemas",
+        )
     affected = {use.topic for use in uses if use.id in unresolved.missing or use.id in unresolved.different}
     problem = f"{_newest_records(affected)} cannot be decoded on the target"
     return warnings + [f"{problem}: {sentence}" for sentence in unresolved.sentences()]
@@ -251,6 +282,18 @@ def _without_source(session: Session, topics: Collection[str]) -> list[str]:
             "the schemas with `logctl schema export` and `logctl schema import`"
         )
     return warnings + reservation_warnings(versions)
+
+
+def _uncompared(session: Session, topics: Collection[str]) -> list[str]:
+    """Return a warning for the records with schema ids, if the source is lost and no schemas were copied."""
+    uses, warnings = _sample(session, topics, None)
+    if affected := {use.topic for use, examples in uses.items() if use.id and examples is None}:
+        warnings.append(
+            f"{_newest_records(affected)} start like data with a schema id, and the mirror has not copied the schemas, "
+            "so the target's registry may lack these ids or have other schemas for them; if the source's registry or "
+            "a backup of it can be read, copy the schemas with `logctl schema export` and `logctl schema import`"
+        )
+    return warnings
 
 
 def _newest_records(topics: Collection[str]) -> str:

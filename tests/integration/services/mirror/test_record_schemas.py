@@ -150,3 +150,25 @@ def test_a_mirror_that_0_4_started_keeps_other_topics_subjects_off_the_target(ca
     logctl("mirror", "run", "--from", "old", "--to", "new", "--mirror", case.name, "--topic", case.name, "--once")
     case.run()
     assert "salaries-value" in case.new.get("/subjects")
+
+
+def copy_without_schemas(case: SchemaCase) -> None:
+    case.write(None, encoded(case.old.register(f"{case.name}-value", avro_record("cents"))))
+    logctl("mirror", "run", "--from", "old", "--to", "new", "--mirror", case.name, "--topic", case.name, "--once")
+
+
+def test_without_schemas_an_id_of_another_schema_refuses_the_failover(case: SchemaCase) -> None:
+    case.new.register("stock-value", avro_record("left"))
+    copy_without_schemas(case)
+    verdict, problem = case.verify(1)
+    assert (verdict, "schema id 1" in str(problem)) == ("differs", True)
+    assert "has not copied the schemas" in case.preview("--source-lost")
+    failover = "mirror", "failover", case.name, "--to", "new", "-y", "--quiet-period", "100ms"
+    [setting] = re.findall(r"-X\s+(\S+);", logctl(*failover, code=1).err)
+    logctl(*failover, "-X", setting)
+
+
+def test_without_schemas_an_id_that_the_target_lacks_is_named(case: SchemaCase) -> None:
+    copy_without_schemas(case)
+    assert case.verify(6)[0] == "incomplete"
+    assert "lacks schema id 1;" in case.preview()

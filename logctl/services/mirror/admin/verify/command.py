@@ -146,13 +146,13 @@ def _judge_deletions(
 
 
 def _schema_id_check(session: Session, opened: Session, mirror: FoundMirror) -> SchemaIdCheck | LogctlError | None:
-    """Return the comparison of both registries or its error; None for a mirror without --schemas."""
-    if not mirror.definition.copies_schemas:
-        return None
-    from logctl.services.mirror.admin.record_schemas import SchemaIdCheck
+    """Return the comparison of both registries or its error; None if the clusters have no two registries to compare."""
+    from logctl.services.mirror.admin.record_schemas import SchemaIdCheck, compares_registries
     from logctl.services.mirror.admin.schemas import mirror_registries
 
     try:
+        if not compares_registries(session, opened, mirror):
+            return None
         return SchemaIdCheck(*mirror_registries(opened, session, Deadline(session.timeout_s, whole=session.deadline)))
     except Cancelled:
         raise
