@@ -3,7 +3,7 @@
 from typing import Final
 
 from logctl.admin.changes.resource_kinds import ResourceKind
-from logctl.services.mirror.admin import client_effects, streams_applications
+from logctl.services.mirror.admin import client_effects, service_effects, streams_applications
 from logctl.services.mirror.admin.actions import complete_mirror, move_groups, stop_mirror
 from logctl.services.mirror.admin.delete import delete_mirror
 from logctl.services.mirror.admin.left_behind import record_decision
@@ -28,7 +28,11 @@ MIRROR_KIND: Final = ResourceKind(
 MIRROR_FAILOVER_KIND: Final = ResourceKind(
     "mirror-failover",
     observe=observe_failovers,
-    consequences=(client_effects.failover_consequences, streams_applications.failover_consequences),
+    consequences=(
+        client_effects.failover_consequences,
+        streams_applications.failover_consequences,
+        service_effects.failover_consequences,
+    ),
     shown_by="mirror list",
     previews_states=False,
     name_ends_at="/",

@@ -32,6 +32,7 @@ from logctl.services.mirror.model.account import (
 from logctl.services.mirror.model.account_records import account_entries, left_entries, left_items, stored_account
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.service_selection import is_local_state
 
 _EXCLUDE: Final = {AccountKind.TOPIC: "--exclude", AccountKind.GROUP: "--exclude-group"}
 _MAX_NAMES: Final = 30
@@ -141,7 +142,7 @@ def _leave_options(keys: Collection[ItemKey]) -> list[str]:
 def _copy_remedies(session: Session, definition: MirrorDefinition, items: Sequence[AccountItem]) -> list[str]:
     """One command for the items that an exact name selects, and a sentence for each other reason."""
     topics = [item for item in items if item.reason is AccountReason.SERVICE_TOPIC and not item.is_registry_topic]
-    topics = topics[:_MAX_NAMES]
+    topics = [item for item in topics if not is_local_state(item.name)][:_MAX_NAMES]
     groups = [item for item in items if item.reason is AccountReason.RESERVED_NAME][:_MAX_NAMES]
     remedies = []
     if topics or groups:

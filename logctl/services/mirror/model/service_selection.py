@@ -7,13 +7,24 @@ to it later. A topic that the definition names exactly is not judged.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.client.service_records import customary_format
 from logctl.client.service_topics import RecognisedTopic, recognise_topics
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.selection import is_selected
+
+_LOCAL_ROLES: Final = ("sql status", "sql changelog")
+"""These records hold offsets and topic ids. A query that is restarted on the target has new records."""
+
+
+def is_local_state(topic: str) -> bool:
+    """Return whether the name is reserved for state that is valid on one cluster only."""
+    customary = customary_format(topic)
+    return customary is not None and customary.role in _LOCAL_ROLES
 
 
 def stored_names(control: MirrorControl) -> Collection[str]:
@@ -47,4 +58,6 @@ def withheld_reason(recognised: RecognisedTopic) -> str:
     """Return the cause and the remedy. A registry's topic must not be copied onto that of a running registry."""
     if holds_schemas(recognised):
         return f"{recognised.reason}; the topic counts as copied once --schemas has copied its registry"
+    if recognised.format is not None and recognised.format.role in _LOCAL_ROLES:
+        return f"{recognised.reason}, which no other cluster can use; leave the topic out with --exclude or --leave"
     return f"{recognised.reason}; to copy it, name it with --topic"

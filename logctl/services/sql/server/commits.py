@@ -13,8 +13,10 @@ from logctl.client.producing.producer import ProduceOptions
 from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS, TransactionalProducer
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import OperationFailed
+from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.formats.encoding import topic_partition
+from logctl.services.sql.model.mirrored import competing_mirror, origin_mirror, restart_command, skipping_advice
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
     QueryCheckpoint,
@@ -22,7 +24,7 @@ from logctl.services.sql.server.checkpoint import (
     committed_partitions_count,
     offsets_of,
 )
-from logctl.services.sql.server.problems import QueryFailed
+from logctl.services.sql.server.problems import QueryFailed, restart_advice
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 from logctl.wire.records import NewRecord
@@ -31,6 +33,10 @@ TIMEOUT_S: Final = 15.0
 """For each request."""
 RENEWAL_INTERVAL_S: Final = 30.0
 """Half of the shortest offsets.retention.minutes."""
+_INPUT_PAUSE_S: Final = 1.0
+"""The first results after a pause of this length are checked against the mirrors. The producers stop for a failover."""
+_MIRROR_CHECK_S: Final = 30.0
+"""Between these checks while results are written without a pause."""
 _MAX_TRANSACTION_MS: Final = 15 * 60_000
 """The default of transaction.max.timeout.ms."""
 
@@ -42,9 +48,24 @@ def input_partitions(cluster: Cluster, query: QueryDefinition, deadline: Deadlin
         _check_exists(topic, query, "input")
         expected = query.topic_ids.get(topic.name)
         if expected is not None and any(topic.topic_id) and uuid_text(topic.topic_id) != expected:
-            raise QueryFailed(f"the query's input topic {topic.name} was deleted and created again")
+            raise _other_input(cluster, query, topic.name, deadline)
         partitions += [(topic.name, number) for number in range(len(topic.partitions))]
     return sorted(partitions)
+
+
+def _other_input(cluster: Cluster, query: QueryDefinition, topic: str, deadline: Deadline) -> QueryFailed:
+    """Return the failure for an input topic that has another id than the query's definition."""
+    mirror = origin_mirror(query, topic, local_copies(cluster, [topic], deadline))
+    if mirror is None:
+        return QueryFailed(f"the query's input topic {topic} was deleted and created again")
+    if mirror.phase.is_source_lost:
+        advice = restart_advice(query)
+    else:
+        advice = f"after the mirror's failover, run {restart_command(query, has_moved_offsets=True)}"
+    return QueryFailed(
+        f"the query was defined on the source cluster of mirror {mirror.mirror}, and its input topic {topic} is a copy",
+        advice,
+    )
 
 
 def _check_exists(topic: Any, query: QueryDefinition, role: str) -> None:
@@ -70,7 +91,7 @@ class QueryCommitter:
         self._query = query
         self._lifetime = lifetime
         self._committed: dict[TopicPartition, OffsetAndMetadata] = {}
-        self._renewal = Deadline(0.0)
+        self._renewal = self._input_pause = self._mirror_check = Deadline(0.0)
         timeout_ms = min(max(DEFAULT_TIMEOUT_MS, waiting_records // 2), _MAX_TRANSACTION_MS)
         options = ProduceOptions(timeout_s=TIMEOUT_S)
         self._transactions = TransactionalProducer(cluster, query.group_id, options, now_ms, timeout_ms)
@@ -114,6 +135,28 @@ class QueryCommitter:
             return min(checkpoint.sink_partitions, partitions_count)
         return partitions_count
 
+    def _check_mirrors(self) -> None:
+        """Raises if a mirror brings the results of the query's unread input. Not cancelled with the lifetime."""
+        if not (self._input_pause.expired or self._mirror_check.expired):
+            return
+        query, offsets = self._query, {partition: found.offset for partition, found in self._committed.items()}
+        mirrors = local_copies(self._cluster, [topic for _, topic in query.topic_rights], Deadline(TIMEOUT_S))
+        mirror = competing_mirror(query, offsets, mirrors)
+        if mirror is None:
+            self._mirror_check = Deadline(_MIRROR_CHECK_S)
+        elif mirror.phase.is_failed_over:
+            raise QueryFailed(
+                f"mirror {mirror.mirror} has copied both the query's unread input and the results in topic "
+                f"{query.sink.topic}, so the query would compute the same input a second time",
+                skipping_advice(query),
+            )
+        else:
+            raise OperationFailed(
+                f"mirror {mirror.mirror} copies both the query's input and its result topic {query.sink.topic}",
+                "the query waits for the mirror's failover; to compute the results on this cluster instead, add "
+                f"--exclude {query.sink.topic} to `logctl mirror run` before the mirror copies any of them",
+            )
+
     @property
     def is_renewal_due(self) -> bool:
         return self._renewal.expired
@@ -129,7 +172,10 @@ class QueryCommitter:
         """`records`: the results. Unchanged offsets are committed only as often as their retention requires."""
         offsets, is_renewal = offsets_of(checkpoint), self.is_renewal_due
         changed = {key: found for key, found in offsets.items() if is_renewal or found != self._committed.get(key)}
-        partitions_count = self.check_sink(checkpoint) if records else 0
+        partitions_count = 0
+        if records:
+            partitions_count = self.check_sink(checkpoint)
+            self._check_mirrors()
         self._transactions.begin()
         with self._transactions.aborting():
             if records:
@@ -140,6 +186,8 @@ class QueryCommitter:
             self._send_offsets(changed)
             self._transactions.commit()
         self._committed = offsets
+        if records:
+            self._input_pause = Deadline(_INPUT_PAUSE_S)
         if is_renewal:
             self._renewal = Deadline(RENEWAL_INTERVAL_S)
 

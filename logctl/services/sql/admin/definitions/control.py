@@ -13,6 +13,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.new_queries import QueryStart
@@ -31,6 +32,7 @@ from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_w
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement
+from logctl.services.sql.model.mirrored import origin_mirror
 
 
 class DropRelation(NamedTuple):
@@ -221,6 +223,10 @@ class RestartQuery(NamedTuple):
             )
 
 
+def _reads_one_stream(query: QueryDefinition) -> bool:
+    return sum(relation.kind == "STREAM" for relation in query.inputs) == 1
+
+
 def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     sink = label(query.sink)
     if start == "earliest":
@@ -230,11 +236,34 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
             "the restarted query computes its results again from the records still in its input topics; "
             f"{sink} {effect}"
         )
+    if start == "committed" and query.sink.kind == "STREAM" and _reads_one_stream(query):
+        return f"the restarted query continues at its committed offsets, and writes after the old results in {sink}"
     skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
     return (
         f"the restarted query {skipped}starts without state: aggregates and stream joins leave out all earlier "
         f"records, and new results are written after the old results in {sink}"
     )
+
+
+def _has_moved_offsets(session: Session, query: QueryDefinition, topic: str) -> bool:
+    """Return whether a failover has translated the query's offsets in this input. Raises OperationFailed for a mirror's
+    copy without such offsets."""
+    mirror = origin_mirror(query, topic, local_copies(session.cluster, [topic], session.deadline))
+    if mirror is None:
+        return False
+    if not mirror.phase.is_failed_over:
+        raise OperationFailed(
+            f"query {query.id} cannot restart yet: mirror {mirror.mirror} still copies its input topic {topic}",
+            f"first run `logctl mirror failover {mirror.mirror}`",
+        )
+    if not any(name == topic for name, _ in mirror.phase.groups.get(query.group_id, ())):
+        raise OperationFailed(
+            f"query {query.id} has no committed offsets in topic {topic}: the failover of mirror {mirror.mirror} has "
+            f"not moved group {query.group_id}",
+            "restart the query with --from latest if it had read all records on the source cluster, or with --from "
+            "earliest if it had read none",
+        )
+    return True
 
 
 def _after_commits(
@@ -245,7 +274,7 @@ def _after_commits(
     committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
     for name in (name for name in topics if name not in whole):
-        if query.topic_ids.get(name) != ids.get(name):
+        if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(session, query, name):
             warnings.append(
                 f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
                 f"topic was restored from a backup, {label(query.sink)} gets the earlier results a second time"

@@ -1,0 +1,152 @@
+"""The consequences of a failover for continuous SQL queries. sql/model/mirrored.py has the rules."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, unknown, warning
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.wording import join_names
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_rules import is_followed
+from logctl.services.mirror.model.local_copies import local_copies
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.positions import query_positions
+from logctl.services.sql.admin.queries.recomputing import recomputing_steps
+from logctl.services.sql.admin.queries.writer_checks import upstream_queries
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.mirrored import competing_mirror, restart_command, skipping_advice
+from logctl.wire.primitives import uuid_text
+
+_NAMED_QUERIES: Final = 100
+
+
+def query_consequences(
+    session: Session, source: Cluster | None, definition: MirrorDefinition, copied: Collection[str]
+) -> Iterator[Consequence]:
+    """Yield what the queries of both clusters need. `source` is None if it is lost. `copied`: the source's names."""
+    session.deadline.renew()
+    try:
+        on_target = _queries(session, session.cluster)
+        own = _runnable(session, on_target)
+        on_source = [query for query in on_target if query not in own] if source is None else _queries(session, source)
+        is_carried = DEFINITIONS_TOPIC in copied and not definition.has_prefix
+        affected = [query for query in on_source if any(topic in copied for topic in query.input_topics)]
+        if is_carried:
+            moving = [query for query in affected if query.id not in {entry.id for entry in own}]
+            yield from _of_carried(moving, on_source, definition, copied, is_source_lost=source is None)
+        else:
+            written = {query.sink.topic for query in own}
+            yield from _of_left([query for query in affected if query.sink.topic not in written], definition)
+        yield from _of_target(session, own, definition)
+    except (OperationFailed, DeadlineExceeded) as error:
+        yield unknown(f"cannot check whether SQL queries use the mirrored topics: {error.message}")
+
+
+def _queries(session: Session, cluster: Cluster) -> list[QueryDefinition]:
+    """Return the queries, each after the writers of its inputs."""
+    try:
+        queries = read_definitions(cluster, session.deadline).queries.values()
+    except AccessDenied:  # also the answer of a cluster without SQL
+        return []
+    ordered = {entry.id: entry for query in queries for entry in upstream_queries(queries, query.sink.topic)}
+    return list(ordered.values())
+
+
+def _runnable(session: Session, queries: Sequence[QueryDefinition]) -> list[QueryDefinition]:
+    """Return the queries that were defined on the target's own topics."""
+    if not queries:
+        return []
+    ids = {topic.name: uuid_text(topic.topic_id) for topic in session.cluster.refresh(session.deadline, None).topics}
+    return [query for query in queries if all(ids.get(name) == known for name, known in query.topic_ids.items())]
+
+
+def _warning(kind: str, queries: Sequence[QueryDefinition], effect: str, advice: str) -> Consequence:
+    ids = [query.id for query in queries]
+    subject = f"SQL {'query' if len(ids) == 1 else 'queries'} {join_names(ids, _NAMED_QUERIES)}"
+    return warning(kind, f"{subject}: {effect}", advice, queries=ids)
+
+
+def _of_left(queries: Sequence[QueryDefinition], definition: MirrorDefinition) -> Iterator[Consequence]:
+    if not queries:
+        return
+    if definition.has_prefix:
+        advice = "define the queries on the target with the prefixed topics, and with result topics of their own"
+    else:
+        advice = f"to carry the queries over, first add --topic {DEFINITIONS_TOPIC} to `logctl mirror run`"
+    effect = (
+        "the definitions stay on the source cluster; a query that is defined anew on the target reads the copied "
+        "input from its beginning, and repeats the results that were copied"
+    )
+    yield _warning("sql-queries-left", queries, effect, advice)
+
+
+def _of_carried(
+    queries: Sequence[QueryDefinition],
+    all_queries: Sequence[QueryDefinition],
+    definition: MirrorDefinition,
+    copied: Collection[str],
+    *,
+    is_source_lost: bool,
+) -> Iterator[Consequence]:
+    if not queries:
+        return
+    if missing := sorted({topic for query in queries for _, topic in query.topic_rights if topic not in copied}):
+        lacking = [query for query in queries if any(topic in missing for _, topic in query.topic_rights)]
+        effect = f"the mirror does not copy {join_names(missing, 10)}, which the queries read or write"
+        yield _warning("sql-topics-left-out", lacking, effect, "first run the mirror with these topics too")
+    if is_source_lost:
+        effect = "inputs, results and offsets were copied up to different points, so no query can continue exactly"
+        advice = (
+            f"to compute the results again without doubling any, run on the target after the failover: "
+            f"{', '.join(recomputing_steps(queries, all_queries))}. The trim also deletes rows of other producers, and "
+            "results whose input has expired"
+        )
+        yield _warning("sql-inconsistent-results", queries, effect, advice)
+        return
+    commands = [restart_command(query, has_moved_offsets=is_followed(definition, query.group_id)) for query in queries]
+    effect = "the definitions are copied, but no query runs on the target until it is restarted"
+    advice = f"after the failover and before the producers start, run on the target: {', '.join(commands)}"
+    yield _warning("sql-restart-needed", queries, effect, advice)
+    if tables := [query for query in queries if query.sink.kind == "TABLE"]:
+        effect = (
+            "the restart computes each table again, so its readers get the rows again, and input that has expired no "
+            "longer counts"
+        )
+        yield _warning("sql-tables-recomputed", tables, effect, "")
+    if joins := [query for query in queries if _joins_streams(query)]:
+        effect = "the restarted join of streams does not pair a record from before the failover with a later record"
+        yield _warning("sql-join-state-left", joins, effect, "")
+
+
+def _joins_streams(query: QueryDefinition) -> bool:
+    return query.sink.kind == "STREAM" and sum(relation.kind == "STREAM" for relation in query.inputs) > 1
+
+
+def _of_target(
+    session: Session, queries: Sequence[QueryDefinition], definition: MirrorDefinition
+) -> Iterator[Consequence]:
+    """Yield a warning for each query of the target that will fail. The mirror is judged as if it had failed over."""
+    if not queries:
+        return
+    topics = {topic for query in queries for _, topic in query.topic_rights}
+    ended = [
+        entry._replace(phase=entry.phase._replace(failed_over_ms=max(query.created_ms for query in queries) + 1))
+        for entry in local_copies(session.cluster, topics, session.deadline)
+        if entry.mirror == definition.name
+    ]
+    positions = query_positions(session.cluster, queries, session.deadline) if ended else {}
+    for query in queries:
+        offsets = {(entry.topic, entry.partition): entry.offset for entry in positions.get(query.id, ())}
+        if competing_mirror(query, offsets, ended):
+            effect = (
+                f"the mirror has copied both unread input of this query of the target and the results in topic "
+                f"{query.sink.topic}, so the query must not continue where it is"
+            )
+            advice = (
+                f"after the failover, pause the query on the target unless it has failed, and {skipping_advice(query)}"
+            )
+            yield _warning("sql-results-copied", [query], effect, advice)

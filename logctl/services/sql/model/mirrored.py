@@ -1,0 +1,71 @@
+"""The rules for queries whose topics a mirror has copied. Pure.
+
+Theory of operation
+-------------------
+A mirror copies a query's inputs, results and definition, and translates the offsets of its group. The query's state
+holds offsets and topic ids of one cluster, and is not carried over. On the target the copied definition therefore
+fails, and the operator restarts the query. A stream continues at the translated offsets. A table is computed again,
+which replaces its rows.
+
+A query that belongs to the target, such as the original query after a failback, must not read copied input whose
+results were copied too. That query waits while the mirror runs, and fails once the mirror has failed over. A query
+that was created or restarted after the failover reads what the operator chose.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING
+
+from logctl.services.sql.model.definitions import QueryDefinition
+
+if TYPE_CHECKING:
+    from logctl.client.positions import TopicPartition
+    from logctl.services.mirror.model.local_copies import LocalCopies
+
+
+def origin_mirror(query: QueryDefinition, topic: str, mirrors: Iterable[LocalCopies]) -> LocalCopies | None:
+    """Return the newest mirror that has copied this input from the cluster on which the query was defined."""
+    known = query.topic_ids.get(topic)
+    found = [entry for entry in mirrors if known and topic in entry.topics and entry.topics[topic].source_id == known]
+    return max(found, key=lambda entry: entry.phase.failed_over_ms or float("inf"), default=None)
+
+
+def competing_mirror(
+    query: QueryDefinition, offsets: Mapping[TopicPartition, int], mirrors: Iterable[LocalCopies]
+) -> LocalCopies | None:
+    """Return a mirror that brings both unread input of the query and the results. `offsets`: the committed offsets."""
+    for entry in mirrors:
+        results = entry.topics.get(query.sink.topic)
+        inputs = {topic: entry.topics[topic] for topic in query.input_topics if topic in entry.topics}
+        if results is None or not inputs:
+            continue
+        if entry.phase.failed_over_ms is None:
+            return entry
+        has_unread_copies = any(
+            copy.has_records and offsets.get((topic, number), query.start_offset(topic, number)) < end
+            for topic, copy in inputs.items()
+            for number, end in copy.ends.items()
+        )
+        if has_unread_copies and results.has_records and query.created_ms < entry.phase.failed_over_ms:
+            return entry
+    return None
+
+
+def restart_command(query: QueryDefinition, *, has_moved_offsets: bool) -> str:
+    """Return the command that continues the query after a failover, without a second result for a stream's record."""
+    if query.sink.kind == "TABLE":
+        start = "earliest"
+    elif has_moved_offsets and query.engine == "logctl":
+        start = "committed"
+    else:
+        start = "latest"
+    return f"`logctl sql query restart {query.id} --from {start}`"
+
+
+def skipping_advice(query: QueryDefinition) -> str:
+    """Return the remedy for a query whose unread input already has results."""
+    command = restart_command(query, has_moved_offsets=False)
+    if query.sink.kind == "TABLE":
+        return f"run {command}, which computes the table's rows again"
+    return f"run {command} before the producers start, which skips the unread records"

@@ -1,0 +1,45 @@
+"""What a failover says about the connectors in a Connect cluster's config topic."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from support.clusters.mirrors import cluster_pair
+
+from logctl.wire.records import NewRecord
+
+REGISTRY = "value.converter.schema.registry.url"
+CONNECTORS = {
+    "feed": {"connector.class": "Source", REGISTRY: "http://user:secret@127.0.0.1:1"},
+    "store": {"connector.class": "Sink", "topics": "orders"},
+    "unrelated": {"connector.class": "Sink", "topics": "clicks"},
+}
+
+
+def test_each_connector_is_carried_over_or_named(tmp_path: Path) -> None:
+    with cluster_pair(tmp_path) as pair:
+
+        def preview(*options: str) -> str:
+            pair.run_once("--topic", "orders", *options)
+            done = pair.target.logctl("mirror", "failover", "--dry-run")
+            return " ".join((done.out + done.err).split())
+
+        pair.source.create("orders")
+        for topic in ("connect-configs", "connect-offsets"):
+            pair.source.create(topic, 1, {"cleanup.policy": "compact"})
+        stored = {f"connector-{name}": json.dumps({"properties": settings}) for name, settings in CONNECTORS.items()}
+        pair.source.produce("connect-configs", [NewRecord(key.encode(), text.encode()) for key, text in stored.items()])
+        pair.source.produce("connect-offsets", [NewRecord(b'["feed",{"file":"a"}]', b'{"position":7}')])
+
+        text = preview()
+        assert "connectors feed, store: the settings stay" in text
+        assert "--topic connect-configs --topic connect-offsets" in text
+        text = preview("--topic", "connect-configs", "--exclude-group", "connect-store")
+        assert ("first add --topic connect-offsets" in text, "group connect-store is not mirrored" in text) == (
+            True,
+            True,
+        )
+        text = preview("--topic", "connect-configs", "--topic", "connect-offsets")
+        assert f"`logctl connector set feed {REGISTRY}=URL`" in text
+        assert not any(words in text for words in ("secret", "first add", "is not mirrored"))

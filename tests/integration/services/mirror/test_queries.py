@@ -1,0 +1,121 @@
+"""Continuous queries across a failover and a failback."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
+from support.clusters.sql_service import SqlServiceProcess
+from support.waiting import settles
+
+from logctl.wire.records import NewRecord
+
+SCRIPT = """
+CREATE STREAM sales (id INT, amount INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON');
+CREATE STREAM billed WITH (KAFKA_TOPIC='billed') AS SELECT id, amount FROM sales;
+"""
+CARRIED = "--topic", "*", "--topic", "_logctl_sql_definitions", "--exclude", "_logctl_sql_status"
+
+
+@pytest.fixture
+def pair(tmp_path: Path) -> Iterator[ClusterPair]:
+    """The source has billed sales 0 to 4. Its first offsets are deleted, so offsets differ on the target."""
+    with cluster_pair(tmp_path) as pair, SqlServiceProcess(tmp_path / "sql-source", pair.source.address):
+        pair.source.create("sales")
+        sell(pair.source, range(-3, 5))
+        pair.source.admin.delete_before("sales", 0, 3)
+        pair.source.logctl("sql", SCRIPT, "-y")
+        await_billed(pair.source, range(5))
+        yield pair
+
+
+def sell(side: MirrorSide, ids: range) -> None:
+    side.produce("sales", [NewRecord(None, json.dumps({"id": number, "amount": 1}).encode()) for number in ids])
+
+
+def billed(side: MirrorSide) -> list[int]:
+    return [json.loads(record.value.lower())["id"] for record in side.records("billed").get(0, [])]
+
+
+def await_billed(side: MirrorSide, ids: range) -> None:
+    settles(lambda: billed(side), list(ids), PATIENCE_S)
+
+
+def fail_over(side: MirrorSide, *options: str) -> str:
+    done = side.logctl("mirror", "failover", "-y", *(options or ("--quiet-period", "100ms")))
+    return " ".join((done.out + done.err).split())
+
+
+def restart_as_advised(side: MirrorSide, text: str) -> None:
+    [command] = set(re.findall("`logctl (sql query restart .*?)`", text))
+    side.logctl(*shlex.split(command), "-y")
+
+
+def await_problem(side: MirrorSide, words: str) -> str:
+    def described() -> str:
+        return run_listing(side, "describe", "billed")
+
+    settles(lambda: words in described(), True, PATIENCE_S)
+    return described()
+
+
+def run_listing(side: MirrorSide, *words: str) -> str:
+    return " ".join(side.logctl("sql", "query", *words, "-o", "json").out.split())
+
+
+def test_a_copied_query_continues_at_its_translated_offsets(pair: ClusterPair, tmp_path: Path) -> None:
+    source, target = pair
+    source.logctl("sql", "query", "pause", "--all", "-y")
+    settles(lambda: '"state": "paused"' in run_listing(source, "list"), True, PATIENCE_S)
+    sell(source, range(5, 8))  # unread at the failover
+    pair.run_once(*CARRIED)
+    early = target.logctl("sql", "query", "restart", "billed", "--from", "committed", "-y", code=1)
+    assert "mirror failover" in early.err
+    restart_as_advised(target, fail_over(target))
+    sell(target, range(8, 10))
+    with SqlServiceProcess(tmp_path / "sql-target", target.address):
+        await_billed(target, range(10))
+    pair.back.run_once(*CARRIED)
+    fail_over(source)
+    text = await_problem(source, "was defined on the source cluster of mirror")
+    restart_as_advised(source, text)
+    sell(source, range(10, 12))
+    await_billed(source, range(12))
+
+
+def test_the_old_query_does_not_compute_what_a_failback_has_copied(pair: ClusterPair) -> None:
+    source, target = pair
+    pair.run_once("--exclude", "_logctl*")
+    assert "--topic _logctl_sql_definitions" in fail_over(target)
+    sell(target, range(5, 8))
+    results = [NewRecord(None, json.dumps({"id": number, "amount": 1}).encode()) for number in range(5, 8)]
+    target.produce("billed", results)  # as the standby's own query does
+    pair.back.run_once("--exclude", "_logctl*")
+    await_problem(source, "copies both the query's input and its result topic")
+    assert "must not continue where it is" in fail_over(source)
+    restart_as_advised(source, await_problem(source, "would compute the same input a second time"))
+    sell(source, range(8, 10))
+    await_billed(source, range(10))
+
+
+def test_the_old_query_continues_if_the_standby_has_computed_nothing(pair: ClusterPair) -> None:
+    source, target = pair
+    pair.run_once("--exclude", "_logctl*")
+    fail_over(target)
+    sell(target, range(5, 8))
+    pair.back.run_once("--exclude", "_logctl*")
+    assert "must not continue" not in fail_over(source)
+    await_billed(source, range(8))
+
+
+def test_the_account_advises_copying_only_the_definitions(pair: ClusterPair) -> None:
+    pair.run_once()
+    refusal = " ".join(pair.target.logctl("mirror", "failover", "-y", code=1).err.split())
+    assert ("--topic _logctl_sql_definitions" in refusal, "--topic _logctl_sql_status" in refusal) == (True, False)
+    pair.run_once(*CARRIED)
+    assert "`logctl topic trim billed --to-latest`" in fail_over(pair.target, "--source-lost")
