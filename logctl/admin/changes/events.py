@@ -27,7 +27,9 @@ class ChangeIgnored(OperationFailed):
 
 
 class GateRefusal(Declined):
-    """A step was not started, because its health checks did not pass."""
+    """A step was not started, because its health checks did not pass. `allowable`: the gates that --allow opens."""
+
+    allowable: tuple[str, ...] = ()
 
 
 class ExplainedOutcomes(dict[Resource, LogctlError | None]):

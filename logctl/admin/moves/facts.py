@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.capacities import Brokers, by_file_system
 from logctl.admin.topics.disk_room import spare_bytes
 from logctl.admin.topics.min_isr import min_isr_for_checks
 from logctl.client.admin.cluster import fenced_brokers
@@ -52,6 +53,28 @@ class MoveFacts(NamedTuple):
     read_rates: Mapping[TopicPartition, int] = MappingProxyType({})
     rate_notes: tuple[str, ...] = ()
     method_notes: tuple[str, ...] = ()
+    brokers: Brokers = MappingProxyType({})
+
+    @property
+    def shared_volumes(self) -> dict[tuple[int, ...], list[BrokerLogDir]]:
+        """The volumes of each set of brokers that share a volume, as health judges that. A volume is given as one
+        directory with the replicas of all those brokers."""
+        joined: dict[tuple[int, ...], list[BrokerLogDir]] = {}
+        for group in by_file_system(volumes_of(self.log_dirs), self.brokers):
+            sharing = {entry.broker for entry in group}
+            fullest = min(group, key=lambda entry: entry.usable_bytes or 0)
+            volumes = [fullest._replace(replicas=tuple(replica for entry in group for replica in entry.replicas))]
+            for others in [others for others in joined if sharing.intersection(others)]:
+                sharing.update(others)
+                volumes += joined.pop(others)
+            joined[tuple(sorted(sharing))] = volumes
+        return {brokers: volumes for brokers, volumes in joined.items() if len(brokers) > 1}
+
+    @property
+    def shared_room_bytes(self) -> dict[tuple[int, ...], int]:
+        """The room that brokers on one volume have together."""
+        shared = self.shared_volumes.items()
+        return {brokers: sum(room_of(volume) or 0 for volume in volumes) for brokers, volumes in shared}
 
     @property
     def closed_brokers(self) -> frozenset[int]:
@@ -71,7 +94,7 @@ def with_past_rates(session: Session, snapshot: Snapshot, period_ms: int | None 
 
 
 def facts_of(snapshot: Snapshot) -> MoveFacts:
-    fields: dict[str, Any] = {}
+    fields: dict[str, Any] = {"brokers": snapshot.brokers}
     for resource, state in snapshot.states.items():
         if resource.kind == DISKS.kind:
             fields |= state or {}
@@ -132,13 +155,14 @@ def reported_log_dirs(
         return ()
 
 
-def present_room_bytes(cluster: Cluster, deadline: Deadline) -> dict[int, int]:
-    """`room_bytes` as the brokers report it now. The sizes of replicas are read only if they can change the result,
-    which is on a volume with less than twice the reserve free."""
+def present_room(cluster: Cluster, deadline: Deadline) -> tuple[dict[int, int], dict[tuple[int, ...], int]]:
+    """Return `room_bytes` and `shared_room_bytes` as the brokers report them now. The sizes of replicas are read only
+    if they can change the result: on a volume with less than twice the reserve free, or one that seems shared."""
     log_dirs = reported_log_dirs(cluster, deadline, {})
-    if any((one.used_share or 0.0) > 1 - 2 * RESERVE_PERCENT / 100 for one in log_dirs):
+    is_tight = any((one.used_share or 0.0) > 1 - 2 * RESERVE_PERCENT / 100 for one in log_dirs)
+    if is_tight or MoveFacts(log_dirs, brokers=cluster.brokers).shared_volumes:
         log_dirs = reported_log_dirs(cluster, deadline)
-    return room_bytes(log_dirs)
+    return room_bytes(log_dirs), MoveFacts(log_dirs, brokers=cluster.brokers).shared_room_bytes
 
 
 def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -35,10 +35,13 @@ def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str], way: str 
     """Return the sentences as warnings. Raises Declined for a gate that is not allowed; `way` takes its flag."""
     refusing = [one for one in closed if one.gate not in allowed]
     if refusing:
-        flags = " ".join(dict.fromkeys(f"--allow {one.gate}" for one in refusing))
+        gates = tuple(dict.fromkeys(one.gate for one in refusing))
+        flags = " ".join(f"--allow {gate}" for gate in gates)
         ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
         hint = "; ".join([*ways, f"to proceed anyway, {way.format(flags)}"])
-        raise GateRefusal("; ".join(one.sentence for one in refusing), hint)
+        refusal = GateRefusal("; ".join(one.sentence for one in refusing), hint)
+        refusal.allowable = gates
+        raise refusal
     return tuple(one.sentence for one in closed if not one.is_consequence)
 
 
@@ -63,13 +66,17 @@ def closed_gates(
     refuse_leaderless(changing)
     _refuse_stopped_destinations(moves, [by_place[place] for place in sorted(continued)], snapshot)
     superseded = [held for held in moving if not {*held.settled, *wanted[held.place]}.issuperset(held.target)]
+    shared = facts.shared_room_bytes
+    _, without_room = stages(
+        (move for move in moves if move.place not in continued), room_bytes(facts.log_dirs), shared
+    )
     return [
         *health_gates(partitions, moves, running),
         *_other_runs(snapshot, wanted if rolls_back else continued),
         *cancel_gates(superseded, running),
         *rack_gates(moves, {node: broker.rack for node, broker in running.items()}, facts.fenced_racks),
         *min_isr_gate(moves, facts.min_isr),
-        *disk_gate(stages((move for move in moves if move.place not in continued), room_bytes(facts.log_dirs))[1]),
+        *disk_gate(without_room, shared),
         *throttle_gate([[by_place[place] for place in wave if place in by_place] for wave in waves], fixed_bytes_per_s),
     ]
 
@@ -194,7 +201,8 @@ def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Conseque
         )
 
 
-def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
+def disk_gate(without_room: Wave, sharing: Collection[tuple[int, ...]]) -> Iterator[ClosedGate]:
+    """Yield the gate for moves without room. `sharing`: the sets of brokers that share a volume."""
     needed: Counter[int] = Counter()
     for move in without_room:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
@@ -203,6 +211,9 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
             f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items())
         )
         sentence = f"not enough disk space for {sizes}: {RESERVE_PERCENT}% of each disk must stay free"
+        for brokers in sharing:
+            if needed.keys() & brokers:
+                sentence += f", and brokers {first_names(map(str, brokers))} share a volume"
         yield ClosedGate("disk", f"{sentence}; replicas that have just left a broker keep their space for a minute")
 
 

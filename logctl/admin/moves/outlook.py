@@ -93,7 +93,8 @@ def _racks(moves: Wave, racks: Mapping[int, str | None]) -> Iterator[Consequence
 
 
 def disk_consequences(moves: Wave, facts: MoveFacts) -> Iterator[Consequence]:
-    """Yield the fullest disk among the brokers that get more data. The volumes of a broker count together."""
+    """Yield the fullest disk among the brokers that get more data. The volumes of a broker count together, and so
+    do the brokers on one volume."""
     growth: Counter[int] = Counter()
     for move in moves:
         growth.update(dict.fromkeys(move.adding, move.size_bytes))
@@ -101,7 +102,12 @@ def disk_consequences(moves: Wave, facts: MoveFacts) -> Iterator[Consequence]:
     volumes: dict[int, list[BrokerLogDir]] = {}
     for volume in volumes_of(facts.log_dirs):
         volumes.setdefault(volume.broker, []).append(volume)
-    yield from fullest_disk((f"broker {broker}", volumes.get(broker, []), size) for broker, size in (+growth).items())
+    growing = []
+    for brokers, shared in facts.shared_volumes.items():
+        if (size := sum(growth.pop(broker, 0) for broker in brokers)) > 0:
+            growing.append((f"the volume of brokers {first_names(map(str, brokers))}", shared, size))
+    growing += [(f"broker {broker}", volumes.get(broker, []), size) for broker, size in (+growth).items()]
+    yield from fullest_disk(growing)
 
 
 def fullest_disk(growing: Iterable[tuple[str, Sequence[BrokerLogDir], int]]) -> Iterator[Consequence]:

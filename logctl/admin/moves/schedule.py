@@ -174,7 +174,7 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     if limits.bytes_per_s is not None and any(move.adding for move in moves):
         snapshot, limits, shared = _beside_other_moves(moves, snapshot, limits)
         warnings += shared
-    staged, without_room = stages(moves, room_bytes(facts.log_dirs))
+    staged, without_room = stages(moves, room_bytes(facts.log_dirs), facts.shared_room_bytes)
     if "disk" in limits.allowed or without_room:
         staged = stages(moves, {})[0]
     found = [wave for stage in staged for wave in waves(stage, limits.per_broker, limits.at_once)]

@@ -35,7 +35,7 @@ from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.moves.estimate import STUCK_AFTER_S
-from logctl.admin.moves.facts import present_room_bytes
+from logctl.admin.moves.facts import present_room
 from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.grid import copied_share
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
@@ -142,8 +142,9 @@ class _WaveRun:
         self._deadline.extend(_DELETION_DELAY_S)
         backoff = Backoff()
         while True:
-            fitting, never = stages(wave, present_room_bytes(self._cluster, self._deadline))
-            closed = next(disk_gate([*never, *(one for later in fitting[1:] for one in later)]), None)
+            room, shared = present_room(self._cluster, self._deadline)
+            fitting, never = stages(wave, room, shared)
+            closed = next(disk_gate([*never, *(one for later in fitting[1:] for one in later)], shared), None)
             if closed is None:
                 self._deadline.renew()
                 return

@@ -8,6 +8,7 @@ from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.step_check import check_cancellations, check_moves
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS
 from logctl.client.admin.configs import Entity
+from logctl.client.connection.link import Address
 from logctl.client.routing import ClusterBroker
 
 A0, A1, B0 = ("a", 0), ("a", 1), ("b", 0)
@@ -18,7 +19,9 @@ def snapshot(replicas=(1, 2), *, isr=(1, 2), moving=(), down=(), claims=(), **fa
     """`replicas` and `isr` are those of a:0; a:1 and b:0 are on brokers 1 and 2. `moving` go from broker 2 to 3."""
     first, sound = Partition(0, isr[0] if isr else None, 0, replicas, isr, ()), Partition(0, 1, 0, (1, 2), (1, 2), ())
     topics = {"a": Topic("a", b"", False, (first, sound._replace(number=1))), "b": Topic("b", b"", False, (sound,))}
-    brokers = {node: ClusterBroker(node, None, None) for node in (1, 2, 3, 4) if node not in down}
+    brokers = {
+        node: ClusterBroker(node, Address(f"host{node}", 9092), None) for node in (1, 2, 3, 4) if node not in down
+    }
     settings = {Entity("broker", str(node)): dict.fromkeys((*RATES, LOG_DIR_RATE)) for node in brokers}
     settings |= {Entity("topic", name): dict.fromkeys(REPLICAS) for name in topics}
     states = {MOVES: dict.fromkeys(moving, TWO_TO_THREE), CLAIMS: {"claims": claims}, UNCLAIMED: {"settings": settings}}

@@ -42,25 +42,37 @@ class ReplicaMove(NamedTuple):
 Wave = Sequence[ReplicaMove]
 
 
-def stages(moves: Iterable[ReplicaMove], room_bytes: Mapping[int, int]) -> tuple[list[Wave], Wave]:
-    """The moves in an order in which no broker exceeds its room, and those for which there is none."""
-    room = defaultdict[int, float](lambda: inf, room_bytes)
+def stages(
+    moves: Iterable[ReplicaMove],
+    room_bytes: Mapping[int, int],
+    shared_bytes: Mapping[tuple[int, ...], int] | None = None,
+) -> tuple[list[Wave], Wave]:
+    """Return the moves in an order in which no broker exceeds its room, and those for which there is no room.
+    `shared_bytes`: the room that brokers on one volume have together."""
+    room: dict[tuple[int, ...], int] = {(broker,): size for broker, size in room_bytes.items()}
+    room.update(shared_bytes or {})
+    groups_of = defaultdict[int, list[tuple[int, ...]]](list)
+    for group in room:
+        for broker in group:
+            groups_of[broker].append(group)
     found: list[Wave] = []
     left = sorted(moves, key=lambda move: -move.size_bytes)
     while True:
         fitting, waiting = [], []
         for move in left:
-            if not move.size_bytes or all(room[broker] >= move.size_bytes for broker in move.adding):
+            taking = [group for broker in move.adding for group in groups_of[broker]]
+            if not move.size_bytes or all(room[group] >= taking.count(group) * move.size_bytes for group in taking):
                 fitting.append(move)
-                for broker in move.adding:
-                    room[broker] -= move.size_bytes
+                for group in taking:
+                    room[group] -= move.size_bytes
             else:
                 waiting.append(move)
         if not fitting:
             return found, waiting
         for move in fitting:
             for broker in move.removing:
-                room[broker] += move.size_bytes
+                for group in groups_of[broker]:
+                    room[group] += move.size_bytes
         found.append(fitting)
         left = waiting
 

@@ -264,7 +264,7 @@ def wave(monkeypatch, replicas=(1, 2), **options):
 @pytest.mark.parametrize(("room", "starts"), [(10, True), (9, False)])
 def test_a_wave_starts_only_with_room_for_all_partitions(monkeypatch, room, starts):
     run, calls = wave(monkeypatch, checks_room=True)
-    fix_results(monkeypatch, wave_run, leader_sizes={A0: 5, A1: 5}, present_room_bytes={3: room})
+    fix_results(monkeypatch, wave_run, leader_sizes={A0: 5, A1: 5}, present_room=({3: room}, {}))
     next(run.events())
     assert calls.alter_reassignments.called == starts
 
