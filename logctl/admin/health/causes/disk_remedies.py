@@ -43,7 +43,33 @@ class _Limit(NamedTuple):
 
 
 def disk_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
-    """A remedy that deletes most of a topic comes last, unless the topic is growing."""
+    """Return the remedies for a volume. Cancelling the moves onto the volume loses no record, so it is first."""
+    if not is_receiving_replicas(evidence, volume):
+        return _space_remedies(evidence, volume)
+    cancel = change_remedy("cancel the reassignments (loses no records)", "reassign cancel")
+    return [cancel, *_space_remedies(evidence, volume)]
+
+
+def is_receiving_replicas(evidence: Evidence, volume: FillingVolume) -> bool:
+    """Return whether a running reassignment copies a replica onto the volume. A replica that none of its broker's
+    directories lists yet may be created on the volume."""
+    paths = {(entry.broker, entry.path) for entry in volume.directories}
+    brokers = volume.brokers
+    incoming = {
+        (broker, *place) for place, move in evidence.view.moves.items() for broker in move.adding if broker in brokers
+    }
+    elsewhere = (
+        (broker, replica.topic, replica.partition)
+        for broker in brokers
+        for entry in evidence.view.log_dirs.get(broker, ())
+        if (broker, entry.path) not in paths
+        for replica in entry.replicas
+    )
+    return bool(incoming and incoming.difference(elsewhere))
+
+
+def _space_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
+    """Return the remedies that make room. A remedy that deletes most of a topic is last, unless the topic grows."""
     quota, moves = _quota_remedies(evidence, volume), _move_remedies(evidence, volume)
     show = read_remedy("show the log directories of all brokers", ["logdir", "list"])
     local = evidence.retention.get(volume.topic or "", RetentionRules()).local

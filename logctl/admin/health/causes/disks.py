@@ -8,6 +8,7 @@ from typing import Final
 
 from logctl.admin.health.causes.disk_remedies import (
     disk_remedies,
+    is_receiving_replicas,
     is_retention_late,
     retention_obstacle,
     uncompactable_topics,
@@ -29,6 +30,10 @@ from logctl.common.reserve_file import FREE_SPACE_HINT
 _IMMINENT_S: Final = 600.0
 _QUOTA_WORKS_MS: Final = 90_000
 """After this time the measured rate is that under the quota."""
+_CANCEL_HINT: Final = (
+    "a reassignment is copying replicas onto the volume: first run `logctl reassign cancel`, which removes the "
+    "unfinished copies and loses no records; enlarge the volume before you repeat the reassignment"
+)
 _TITLE_CELLS: Final = 38
 _NOTABLE_SHARE: Final = 0.01
 _EXTENT_STEPS: Final = 20
@@ -59,15 +64,17 @@ def _take_findings(volume: FillingVolume, unexplained: Unexplained) -> list[Heal
 
 def _disk_full(evidence: Evidence, volumes: list[FillingVolume], unexplained: Unexplained) -> Cause:
     """Return one cause for the volumes that the same topic has filled, and on which logctl's nodes refuse records. The
-    remedies fit the smallest volume."""
+    remedies fit the smallest volume; a volume that receives replicas comes first."""
     findings = [finding for volume in volumes for finding in _take_findings(volume, unexplained)]
     brokers = {broker for volume in volumes for broker in volume.brokers}
-    volume = min(volumes, key=lambda volume: volume.total_bytes)
+    volume = min(volumes, key=lambda volume: (not is_receiving_replicas(evidence, volume), volume.total_bytes))
     if _are_only_full_brokers_behind(evidence):
         findings += unexplained.take_check("under-replicated", "at-min-isr", "under-min-isr", "no-preferred-leader")
     volume = volume._replace(topic_rate=0.0)  # a quota for producers would free nothing
     retention = evidence.retention.get(volume.topic or "")
-    if volume.topic is None:
+    if is_receiving_replicas(evidence, volume):
+        hint = _CANCEL_HINT
+    elif volume.topic is None:
         hint = FREE_SPACE_HINT
     elif volume.topic in uncompactable_topics(evidence):
         hint = f"topic {volume.topic} has no room for its compaction: trim or delete a topic, {FREE_SPACE_HINT}"
@@ -169,6 +176,8 @@ def _knows_deletions(volume: FillingVolume) -> bool:
 
 
 def _hint(evidence: Evidence, volume: FillingVolume) -> str:
+    if is_receiving_replicas(evidence, volume):
+        return _CANCEL_HINT
     if _is_freeing(volume) and not volume.is_topic_growing:
         return "wait: the broker removes deleted segments after file.delete.delay.ms"
     if volume.topic is None:

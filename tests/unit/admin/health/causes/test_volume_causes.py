@@ -33,6 +33,7 @@ from logctl.admin.health.checks import judge
 from logctl.admin.health.findings import verdict
 from logctl.admin.nodes.damage import DiskStall, LogDirFault, StorageFaults
 from logctl.client.connection.link import Address
+from logctl.client.routing import PartitionReassignment
 from logctl.security.tls_refusals import hung_up
 
 RULES = {"orders": RetentionRules()}
@@ -310,3 +311,13 @@ def test_a_limit_that_has_freed_nothing_says_why(rules, reason, changes):
     cause = full_of_orders(rules, 960, 960)
     assert reason in cause["detail"]
     assert commands(cause) == ["logdir list", *changes]
+
+
+@pytest.mark.parametrize(("adding", "is_offered"), [(1, True), (2, False)])
+def test_a_move_onto_a_full_volume_is_cancelled_before_records_are_deleted(adding, is_offered):
+    moves = {("orders", 0): PartitionReassignment(replicas=(1, 2, 3), adding=(adding,), removing=())}
+    found = causes(with_full_brokers([1], 900)._replace(moves=moves), retention=RULES)
+    [cause] = [cause for cause in found if cause["kind"] == "disk-filling"]
+    assert commands(cause)[0].startswith("reassign cancel") == is_offered
+    assert ("reassign cancel" in cause["hint"]) == is_offered
+    assert ("topic trim" in cause["hint"]) != is_offered
