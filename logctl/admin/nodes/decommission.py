@@ -48,7 +48,7 @@ from logctl.admin.nodes.voters import (
 )
 from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need
-from logctl.client.connection.link import NotOffered
+from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Deadline, wait_until
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
@@ -109,7 +109,9 @@ class Decommission(NamedTuple):
         plan = as_drain(merge_plans(title, parts), [self.node_id])
         if not plan.steps:
             return plan._replace(notes=() if self.is_listed else (self._nothing(snapshot),))
-        warnings = (*plan.warnings, *(() if self.only_drain else self._warnings(snapshot)))
+        warnings = plan.warnings
+        if not self.only_drain:
+            warnings = (*warnings, *self._warnings(snapshot), *self._lost_address(snapshot))
         return plan._replace(warnings=warnings, notes=())
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
@@ -219,6 +221,20 @@ class Decommission(NamedTuple):
             )
             found = (*found, stop)
         return found
+
+    def _lost_address(self, snapshot: Snapshot) -> tuple[str, ...]:
+        """Return the warning that clients can no longer bootstrap from the broker, with the addresses that remain."""
+        addresses = {node_id: broker.address for node_id, broker in sorted(snapshot.brokers.items())}
+        address = addresses.pop(self.node_id, None)
+        if address is None and (stopped := self._broker(snapshot)):
+            address = Address(stopped["host"], stopped["port"])
+        if address is None or not addresses:
+            return ()
+        remaining = ",".join(map(str, addresses.values()))
+        return (
+            f"the address {address} of node {self.node_id} goes away: applications, contexts and -b options that name "
+            f"only this address can no longer connect; give them bootstrap.servers={remaining}",
+        )
 
     def _nothing(self, snapshot: Snapshot) -> str:
         if self.only_drain:

@@ -23,6 +23,7 @@ from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder, forge
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, voter
 from logctl.client.admin.configs import Entity
 from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import Declined, OperationFailed, UsageError
@@ -144,11 +145,19 @@ def test_a_node_of_this_machine_goes_in_order() -> None:
     assert undo.arguments == {"partitions": [["a", 0, [1, 4]]], "elects": True}
 
 
+def lost_address(remaining: int) -> str:
+    return (
+        f"the address {WHERE} of node 4 goes away: applications, contexts and -b options that name only this address "
+        f"can no longer connect; give them bootstrap.servers={','.join([str(WHERE)] * remaining)}"
+    )
+
+
 def test_one_that_runs_elsewhere_is_drained_and_must_then_be_stopped_there() -> None:
     plan = Decommission(4, True).plan(snapshot(topic("a", partition(0, 1, 4)), votes=True))
     assert [step.action for step in plan.steps] == ["replicas.move", "voter.remove"]
     assert plan.warnings == (
         "node 4 runs on far and cannot be stopped from this machine: stop the node, then repeat the command",
+        lost_address(3),
     )
     with pytest.raises(Declined, match="holds no replicas, but runs on far"):
         Decommission(4).plan(snapshot())
@@ -202,14 +211,15 @@ def test_an_observer_takes_the_vote_of_a_node_that_leaves_two_others() -> None:
     plan = Decommission(4, False, HERE).plan(seen)
     assert [step.action for step in plan.steps][:2] == ["voter.add", "voter.remove"]
     assert (plan.steps[0].arguments["node_id"], plan.steps[0].arguments["directory_id"]) == (5, "new")
-    assert plan.warnings == ()
+    assert plan.warnings == (lost_address(4),)
     enough = _with_quorum(seen, (1, 2, 3, 4), able)
     assert Decommission(4, False, HERE).plan(enough).steps[0].action == "voter.remove"
 
 
 def test_a_quorum_that_would_bear_no_further_loss_is_warned_of() -> None:
     seen = _with_quorum(snapshot(votes=True, here=True), (1, 2, 4), _observer(5))
-    [warning] = Decommission(4, False, HERE).plan(seen).warnings
+    warning, address = Decommission(4, False, HERE).plan(seen).warnings
+    assert address == lost_address(3)
     assert warning.startswith("the metadata quorum needs 2 of 2 voters: no voter may fail")
     assert warning.endswith("run `logctl node join --voter --data /data` to add a voter")
 
@@ -317,3 +327,13 @@ def test_an_interrupted_move_still_has_its_throttles_to_put_back() -> None:
 def test_a_pace_without_progress_is_refused(pace) -> None:
     with pytest.raises(UsageError):
         Decommission(4, drain=True, pace=pace_of(*pace)).check()
+
+
+def test_a_decommission_names_the_address_that_goes_away_and_those_that_remain():
+    seen = snapshot(topic("a", partition(0, 1, 4)), votes=True, here=True)
+    brokers = {node: entry._replace(address=Address("h", 9090 + node)) for node, entry in seen.brokers.items()}
+    seen = seen._replace(brokers=brokers)
+    warning = Decommission(4, True, HERE).plan(seen).warnings[-1]
+    assert warning.startswith("the address h:9094 of node 4 goes away")
+    assert warning.endswith("bootstrap.servers=h:9091,h:9092,h:9093")
+    assert "goes away" not in str(Decommission(4, True, only_drain=True).plan(seen).warnings)
