@@ -27,11 +27,21 @@ def prepare_folder(folder: Path, flags: StartFlags, reporter: Reporter) -> Start
     with the engine whose layout the folder is started from. Raises LogctlError."""
     check_format(flags.log_format)
     flags = checked_for_tier(folder, flags, reporter)
+    _refuse_older_kafka(folder, flags)
     engine = _engine_for(folder, flags, reporter)
     prepare_store(folder, flags, reporter, folders_only=engine == "apache")
     if engine != "apache":  # Apache Kafka is refused, or runs without tiered storage
         warn_of_missing_folder(folder, flags, reporter)
     return flags._replace(engine=engine)
+
+
+def _refuse_older_kafka(folder: Path, flags: StartFlags) -> None:
+    """Raise Declined if a node is to start with an Apache Kafka that cannot read the folder."""
+    engines = load_engines(folder)
+    if any((flags.engine or engines.of(node_id)) == "apache" for node_id in _nodes_to_start(folder, flags.engine)):
+        from logctl.local.apache.releases import refuse_older_than_folder
+
+        refuse_older_than_folder(folder, flags.kafka()[0] or kafka_version_of(folder))
 
 
 def _engine_for(folder: Path, flags: StartFlags, reporter: Reporter) -> str:

@@ -40,6 +40,11 @@ def file_defaults_change(broker: int, before: Mapping[str, str], after: Mapping[
     return change if change["after"] else None
 
 
+def deleting_defaults(settings: Mapping[str, str]) -> dict[str, str | None]:
+    """Return the retention and the cleanup policy that topics inherit from a settings file; None if unknown."""
+    return {topic: _known(_value(name, settings)) for name, topic in TOPIC_SETTINGS.items() if topic in _WITHOUT_LINE}
+
+
 def reversed_change(change: FileDefaultsChange) -> FileDefaultsChange:
     return FileDefaultsChange(broker=change["broker"], before=change["after"], after=change["before"])
 

@@ -26,6 +26,7 @@ from logctl.common import metrics_listener
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes, start_options
+from logctl.local.apache.releases import refuse_older_than_folder
 from logctl.local.jvm.install import install_kafka
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.jvm.tier_plugin import fetch_plugin
@@ -143,9 +144,11 @@ class SwitchLocalNodes(NamedTuple):
 
 
 def _tier_warnings(tiering: ClusterTiering, folder: Path, node_id: int, engine: str) -> tuple[str, ...]:
-    """Raises Declined."""
+    """Raises Declined if the engine could not read the node's remote segments or metadata."""
     version = (_kafka_version(tiering, folder, node_id) or VERSION) if engine == "apache" else None
-    return tiering.warnings(start_options.load(folder).of(node_id), version, is_local=True)
+    warnings = tiering.warnings(start_options.load(folder).of(node_id), version, is_local=True)
+    refuse_older_than_folder(folder, version)
+    return warnings
 
 
 def _kafka_version(tiering: ClusterTiering, folder: Path, node_id: int) -> str | None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.common.system import shell_words
-from logctl.local import lifecycle, local_nodes
+from logctl.local import lifecycle, local_nodes, moved_folder
 from logctl.local.local_cluster import ClusterLayout, load_layout, save_layout
 from logctl.local.node_identity import is_protected
 from logctl.local.reporter import Reporter
@@ -59,6 +59,7 @@ def start_folder(
     folder: Path, flags: StartFlags, reporter: Reporter, carry_out: CarryOut | None = None, offer: Offer | None = None
 ) -> None:
     """Do `lifecycle.start`, and make the cluster usable. With `carry_out`, added nodes get their votes."""
+    _follow_move(folder, reporter)
     emptied = _emptied(folder)
 
     def on_ready(ready: ReadyNodes) -> None:
@@ -78,6 +79,20 @@ def start_folder(
                 reporter.note(f"next: logctl topic create NAME {options}; stop the nodes with `{down}`")
 
     lifecycle.start(folder, flags, reporter, on_ready)
+
+
+def _follow_move(folder: Path, reporter: Reporter) -> None:
+    """Update the generated paths of a secured folder that was moved or copied. Raises OperationFailed."""
+    if (former := moved_folder.former_path(folder)) is None:
+        return
+    from logctl.admin.nodes.secured_folder import move_contexts
+
+    try:
+        move_contexts(folder, former)
+    except UsageError as error:
+        reporter.warn(f"the contexts still name files in {former}: {error.message}")
+    moved_folder.follow(folder, former)
+    reporter.note(f"the certificates and logins of {folder} are now read from that folder, not from {former}")
 
 
 def _emptied(folder: Path) -> set[int]:

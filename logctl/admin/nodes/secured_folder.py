@@ -76,6 +76,28 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
     update_contexts(saved)
 
 
+def move_contexts(folder: Path, former: Path) -> None:
+    """Point the contexts that use a moved folder's files at the new path. The original of a copy keeps its contexts.
+    Raises UsageError."""
+    from logctl.admin.contexts.contexts import there_are_some, update_contexts
+
+    def followed(text: str, prefix: str = "") -> str:
+        for old in (f"{prefix}{former}/", f"{prefix}{former.resolve()}/"):
+            if text.startswith(old):
+                return f"{prefix}{folder}/{text.removeprefix(old)}"
+        return text
+
+    def moved(contexts: Contexts) -> Contexts:
+        for context in list(contexts.contexts.values()):
+            login = context.command_config and followed(context.command_config)
+            properties = {name: followed(followed(text), "file:") for name, text in context.properties.items()}
+            contexts = contexts.with_context(context._replace(command_config=login, properties=properties))
+        return contexts
+
+    if not admin_properties(former).exists() and there_are_some():
+        update_contexts(moved)
+
+
 def required_context(folder: Path) -> str | None:
     """Return the name of a context with the first user's login, if the folder's nodes admit no client without a login.
     The current context comes first. Raises UsageError."""

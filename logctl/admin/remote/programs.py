@@ -50,8 +50,10 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.local.apache.releases import is_older_release, refuse_older_release
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.node_engines import ENGINE_NAMES
+from logctl.tier.engines import required_metadata_level
 
 _KIND: Final = "program"
 _QUERY_S: Final = 60.0
@@ -155,16 +157,21 @@ def _refuse_lost_and_found(nodes: RemoteNodes, host: RemoteHost, flags: EngineFl
 
 
 def _tier_warnings(cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags: EngineFlags) -> tuple[str, ...]:
-    """Raises Declined if the node could not read remote segments with these flags."""
+    """Raises Declined if the node could not read its remote segments or metadata with these flags."""
     path = places_of(host).settings
     settings = settings_in(node_texts(nodes, host, Deadline(_QUERY_S)).get(path, ""), f"{path} on {host.name}")
     version = VERSION if flags.engine == "apache" else None
     tiering = cluster_tiering(cluster, [settings], Deadline(_QUERY_S))
-    if flags.kafka_home is not None and tiering.metadata_level:
+    if flags.kafka_home is not None:
         version = query_machine(nodes, host, [script_text("kafka_version"), flags.kafka_home], Deadline(_QUERY_S))[
             "version"
         ]
-    return tiering.warnings(settings, version, is_local=False)
+    warnings = tiering.warnings(settings, version, is_local=False)
+    if version and is_older_release(version):
+        levels = {feature.name: feature.level for feature in list_features(cluster, Deadline(_QUERY_S)).found}
+        hint = f"unpack a newer Apache Kafka on {host.name}, and name its folder with --kafka-home DIR"
+        refuse_older_release(version, required_metadata_level(levels), hint)
+    return warnings
 
 
 class ProgramChoice(NamedTuple):

@@ -64,7 +64,7 @@ def quick_start(arguments: Sequence[str]) -> int | None:
         flags = _read(words[1:], _UP, _SWITCHES)
         return _quick_up(flags) if flags and _is_port(flags.port) else None
     flags = _read(words[2:], _START, {"--from-env": "from_env"}) if words[:2] == ["node", "start"] else None
-    if flags is None or flags.from_env == (flags.config is not None):
+    if flags is None or flags.from_env == (flags.config is not None) or _may_delete_records(flags):
         return None
     start_flags = StartFlags(settings=flags.settings, log_format=flags.log_format or None)
     return guarded(lambda: run_bundled(flags.config, start_flags))
@@ -82,11 +82,18 @@ def run_bundled(config: str | None, flags: StartFlags) -> None:
         run_config(config, flags, TERMINAL)
 
 
+def _may_delete_records(flags: Flags) -> bool:
+    """Return whether a setting is one that the full commands ask about."""
+    return any(text.lstrip().startswith(("log.retention.", "log.cleanup.")) for text in flags.settings)
+
+
 def _is_port(text: str) -> bool:
     return not text or (text.isdecimal() and int(text) <= 65535)
 
 
 def _quick_up(flags: Flags) -> int | None:
+    if _may_delete_records(flags) or any(".replication.factor" in text for text in flags.settings):
+        return None  # `up` warns of these settings
     if any(text.lstrip().startswith(("listener", "ssl.")) for text in flags.settings):
         from logctl.admin.nodes.open_listeners import open_listeners
 

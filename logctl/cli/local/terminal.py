@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 from logctl.common.process_log import ProcessLog
 from logctl.local.reporter import Reporter, ShowLine
 
@@ -75,6 +75,21 @@ class Terminal(Reporter):
 
 
 TERMINAL: Final = Terminal()
+
+
+def confirm_losses(warnings: list[str], *, yes: bool) -> None:
+    """Warn of the records that a start deletes, and ask on a terminal. Scripts start unasked. Raises Declined."""
+    if not warnings:
+        return
+    from logctl.cli.shell.confirm import agreed, can_ask
+
+    for warning in warnings:
+        TERMINAL.warn(warning)
+    if not yes and can_ask() and not agreed("Start although records are deleted"):
+        raise Declined(
+            "no node was started: the deletion of records was not confirmed",
+            "start without the changed setting, or give -y",
+        )
 
 
 def carry_out_change(session: Session, operation: Operation, command: str = "logctl up") -> None:

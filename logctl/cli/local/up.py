@@ -8,9 +8,10 @@ from typing import Annotated
 
 import typer
 
+from logctl.admin.nodes.start_warnings import factor_warnings, folder_losses
 from logctl.cli.local.folder_services import stop_services_of, up_with_services
 from logctl.cli.local.foreground import run_ephemeral
-from logctl.cli.local.terminal import TERMINAL
+from logctl.cli.local.terminal import TERMINAL, confirm_losses
 from logctl.cli.shell.output import warn
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, UsageError
@@ -183,7 +184,7 @@ def up(
     tier: Tier = None,
     change_tier: ChangeTier = False,
     metrics_port: MetricsPort = None,
-    yes: Annotated[bool, typer.Option("-y", "--yes", help="After growth, replicate all topics unasked.")] = False,
+    yes: Annotated[bool, typer.Option("-y", "--yes", help="Accept lower retention and new replicas.")] = False,
 ) -> None:
     """Run a local broker node in the foreground, on 127.0.0.1; the first start formats its log directory.
 
@@ -213,13 +214,22 @@ def up(
     folder = None if ephemeral else _normalised(data or local_nodes.data_home())
     if settings and not insecure:
         _confirm_open_listeners(folder, settings)
+    if folder is not None:
+        confirm_losses(folder_losses(folder.absolute(), flags), yes=yes)
     flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)
     if folder is None:
         _check_ephemeral(flags, data, secure=secure or service_logins, with_services=with_services)
+        _warn_of_factors(None, flags)
         prepare_store(None, flags, TERMINAL)
         run_ephemeral(flags, until_eof)
     else:
+        _warn_of_factors(folder, flags)
         up_with_services(folder.absolute(), flags, with_services, secure=secure, logins=service_logins)
+
+
+def _warn_of_factors(folder: Path | None, flags: StartFlags) -> None:
+    for warning in factor_warnings(folder, flags):
+        warn(warning)
 
 
 def _check_switches(engine: str | None, *, until_eof: bool, detach: bool, ephemeral: bool, secure: bool) -> None:

@@ -12,8 +12,9 @@ import typer
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import time_text
+from logctl.admin.nodes.start_warnings import config_losses
 from logctl.cli.local.foreground import run_bundled
-from logctl.cli.local.terminal import TERMINAL
+from logctl.cli.local.terminal import TERMINAL, confirm_losses
 from logctl.cli.local.up import (
     Controllers,
     Count,
@@ -160,6 +161,8 @@ def start(
             )
         return start_local(options, nodes or [], data, flags)
     _refuse_options_of_node_ids(options, "--from-env" if from_env else "--config", detach, data)
+    if config is not None:
+        confirm_losses(config_losses(str(config), flags), yes=options.common.flags.yes)
     _run_in_foreground(None if config is None else str(config), flags, translate=translate)
     return None
 
@@ -178,7 +181,7 @@ def _run_in_foreground(config: str | None, flags: StartFlags, *, translate: bool
 
 def _refuse_options_of_node_ids(options: StartingOptions, source: str, detach: bool, data: Path | None) -> None:
     """`source`: the option that gives the node's settings."""
-    if options.typed:
+    if options.typed - ({"yes"} if source == "--config" else set()):
         raise UsageError(
             f"`logctl node start {source}` does not accept options that connect to a cluster (such as -b and -C) or "
             "control a change (such as --dry-run)",
