@@ -123,6 +123,7 @@ def _replicate(
 ) -> None:
     """Offer the plan that replicates the topics of a grown cluster, or else print its command. `options` select the
     cluster. A failure is raised only for nodes in the background: it would stop nodes in the foreground."""
+    from logctl.admin.changes.events import GateRefusal
     from logctl.admin.changes.registry import find
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.single_replicas import replication_arguments
@@ -137,6 +138,10 @@ def _replicate(
             if offer is not None and offer(session.renewed(), change.operation(arguments), flags.yes):
                 return
     except LogctlError as error:
+        if isinstance(error, GateRefusal) and error.allowable:
+            error.hint = ""  # names --allow, which `up` lacks
+            command = change.command_line({**arguments, "allow": list(error.allowable)})
+            hint = f"replicate all topics despite the failed check: `{command} {options}`"
         if flags.yes and flags.detach:
             error.hint = "; ".join(filter(None, (error.hint, f"the nodes run; to {hint}")))
             raise
