@@ -117,5 +117,13 @@ def test_the_account_advises_copying_only_the_definitions(pair: ClusterPair) -> 
     pair.run_once()
     refusal = " ".join(pair.target.logctl("mirror", "failover", "-y", code=1).err.split())
     assert ("--topic _logctl_sql_definitions" in refusal, "--topic _logctl_sql_status" in refusal) == (True, False)
+
+
+def test_without_the_source_the_advice_computes_each_result_once(pair: ClusterPair, tmp_path: Path) -> None:
     pair.run_once(*CARRIED)
-    assert "`logctl topic trim billed --to-latest`" in fail_over(pair.target, "--source-lost")
+    text = fail_over(pair.target, "--source-lost")
+    for command in dict.fromkeys(re.findall("`logctl ((?:sql query pause|topic trim|sql query restart) .*?)`", text)):
+        pair.target.logctl(*shlex.split(command), "-y")
+    sell(pair.target, range(5, 7))
+    with SqlServiceProcess(tmp_path / "sql-target", pair.target.address):
+        await_billed(pair.target, range(7))

@@ -1,0 +1,34 @@
+"""When a mirror's copies stop a query."""
+
+from __future__ import annotations
+
+import pytest
+
+from logctl.services.mirror.model.control import MirrorPhase
+from logctl.services.mirror.model.local_copies import LocalCopies, TopicCopy
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.mirrored import competing_mirror
+
+SALES, BILLED = (SqlRelation(name, "STREAM", name, (), "KAFKA", "JSON") for name in ("sales", "billed"))
+QUERY = QueryDefinition("Q", "", (SALES,), BILLED, {}, {}, created_ms=100)
+COPIED, UNWRITTEN = TopicCopy("id", {0: 10}, True), TopicCopy("id", {0: 10}, False)
+BOTH = {"sales": COPIED, "billed": COPIED}
+
+
+@pytest.mark.parametrize(
+    ("topics", "failed_over_ms", "offset", "is_stopped"),
+    [
+        pytest.param(BOTH, 200, 9, True, id="unread input has results"),
+        pytest.param({"sales": COPIED, "billed": UNWRITTEN}, None, 10, True, id="results may still come"),
+        pytest.param({"sales": COPIED, "billed": UNWRITTEN}, 200, 9, False, id="no result was copied"),
+        pytest.param({"sales": COPIED}, None, 0, False, id="only the input is mirrored"),
+        pytest.param(BOTH, 200, 10, False, id="the copied input was read earlier"),
+        pytest.param(BOTH, 50, 0, False, id="restarted after the failover"),
+    ],
+)
+def test_a_query_stops_only_where_results_would_double(
+    topics: dict[str, TopicCopy], failed_over_ms: int | None, offset: int, is_stopped: bool
+) -> None:
+    mirror = LocalCopies("back", MirrorPhase(failed_over_ms), topics)
+    assert (competing_mirror(QUERY, {("sales", 0): offset}, [mirror]) is not None) == is_stopped
