@@ -87,6 +87,8 @@ class LagEvidence:
     """The ends of the latest rebalances before the first sample."""
     rejoined_s: float = -math.inf
     """The last change of members before the first sample, which may have ended an outage."""
+    cut_run_s: float = 0.0
+    """For how long the group committed in a run whose start lies before the log."""
     pattern: CommitPattern = field(default=CommitPattern(0, None, False))
     has_past: bool = False
     logged_s: float = -math.inf
@@ -126,6 +128,14 @@ class LagEvidence:
     def logged_interval_s(self) -> float:
         """Return the time between the commits in the offsets topic, or 0."""
         return self.pattern.interval_s or 0.0
+
+    @property
+    def is_self_assigned(self) -> bool:
+        """Return whether a consumer that is no member has been committing. A single move may be a reset, and a log that
+        was read before the last member left shows that member's commits."""
+        changed_s, members = self.memberships[-1]
+        is_logged = self.pattern.is_self_assigned and not members and self.logged_s >= changed_s
+        return is_logged or self.moves_s[0] > changed_s
 
     def time_s(self, at_ms: float) -> float:
         """Return a timestamp as a time of the samples' clock."""

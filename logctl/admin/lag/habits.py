@@ -19,6 +19,9 @@ from logctl.client.positions import TopicPartition
 MAX_USUAL_DELAY_S: Final = 360.0
 """A longer delay is a backlog, unless an operator declares the delay."""
 _WAITS_KEPT_S: Final = 3600.0
+_SHORT_RUN_S: Final = 60.0
+_UNEVEN: Final = 3
+"""The factor by which the runs of one job may differ, and by which a job's pause exceeds a short run."""
 _SMALLEST_BATCH: Final = 20
 _BATCHES_NEEDED: Final = 6
 _REBALANCING_SHARE: Final = 0.7
@@ -41,14 +44,34 @@ def commit_interval_s(evidence: LagEvidence) -> float:
 
 def rhythm_s(evidence: LagEvidence, place: TopicPartition) -> float:
     """Return the longest wait that a partition has had twice, or without any short wait, or before a job's last run."""
+    left_s, members = evidence.memberships[-1]
+    has_left = len(evidence.memberships) > 1 and not members and not evidence.is_self_assigned
+    if has_left and evidence.has_past and not _runs_at_intervals(evidence, place):
+        return 0.0
     kept_s = evidence.samples[-1].at_s - _WAITS_KEPT_S
     waits = [wait for wait in evidence.long_waits.get(place, ()) if wait.at_s > kept_s]
     is_only_clue = (len(waits), evidence.logged_interval_s) == (1, 0)
     lengths_s = sorted([0.0, 0.0, *(wait.seconds for wait in waits if is_only_clue or not wait.is_minimum)])
     recurring_s = lengths_s[-1 - (place in evidence.prompt)]
-    left_s, members = evidence.memberships[-1]
     before_run = (wait.seconds for wait in waits if not members and abs(left_s - wait.at_s) < wait.seconds)
     return max([recurring_s, *before_run])
+
+
+def _runs_at_intervals(evidence: LagEvidence, place: TopicPartition) -> bool:
+    """Return whether a group without members has a schedule: its last three runs were of similar length, or its last
+    two runs were also short. The time before the first known run is no pause, and a service's outage is none either."""
+    turns_s = [next(same).at_s for _, same in groupby(evidence.memberships, lambda entry: bool(entry.members))]
+    spans_s = [later - earlier for earlier, later in pairwise(turns_s)][::-1]
+    runs_s, pauses_s = spans_s[::2][:3], spans_s[1::2]
+    if len(runs_s) < 2:  # compaction may have left only a commit of the run before
+        has_paused = any(not wait.is_minimum for wait in evidence.long_waits.get(place, ()))
+        return has_paused and max([*runs_s, evidence.cut_run_s]) <= _SHORT_RUN_S
+    are_short = max(runs_s[:2]) <= max(_SHORT_RUN_S, pauses_s[0] / _UNEVEN)
+    return _are_similar(runs_s[:2]) and (are_short or (len(runs_s) > 2 and _are_similar(runs_s)))
+
+
+def _are_similar(runs_s: Sequence[float]) -> bool:
+    return max(runs_s) <= max(_SHORT_RUN_S, _UNEVEN * min(runs_s))
 
 
 def usual_delay_s(commits: Sequence[Commit]) -> tuple[float, float]:

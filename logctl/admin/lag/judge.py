@@ -31,7 +31,7 @@ from logctl.admin.groups.commit_pattern import MAX_PATIENCE_S, PAST_S, PATIENCE_
 from logctl.admin.groups.lag_figures import PartitionLag
 from logctl.admin.lag import habits
 from logctl.admin.lag.evidence import LagEvidence, Standstill, consumer_of
-from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_points, pace_of
+from logctl.admin.lag.pace import Commit, Pace, commits_in, lag_growths, lag_points, pace_of
 from logctl.admin.lag.trend import HISTORY_S, SLACK_S, TREND_S, SlowWord, latest_until, slow_word
 from logctl.admin.lag.verdict import MAX_POLL_S, LagVerdict
 from logctl.admin.lag.words import Progress
@@ -170,6 +170,8 @@ class _Judge:
                 verdict = self._with_facts(verdict, entry, positions[column])
             if own := paces.get(column):
                 verdict = self._with_rates(verdict, column, own)
+            if column in positions and (verdict.word != "ok" or verdict.progress):
+                verdict = self._with_habit(verdict, positions[column])
             yield column, self._with_transaction(verdict, column) if entry.held_back else verdict
 
     # -- figures -------------------------------------------------------------------------------------------------------
@@ -283,14 +285,6 @@ class _Judge:
         return max((two.at_s for one, two in steps if bool(one.members) != bool(two.members)), default=-math.inf)
 
     @cached_property
-    def _is_self_assigned(self) -> bool:
-        """Return whether a consumer that is no member has been committing. A single move may be a reset."""
-        evidence = self._evidence
-        changed_s, members = evidence.memberships[-1]
-        is_logged = evidence.pattern.is_self_assigned and not members
-        return is_logged or evidence.moves_s[0] > changed_s
-
-    @cached_property
     def _survived_s(self) -> float:
         """Return when a member that has outlasted long rebalances was last listed."""
         memberships, now_s = self._evidence.memberships, self._now_s
@@ -313,11 +307,11 @@ class _Judge:
 
     @cached_property
     def _is_running(self) -> bool:
-        return bool(self._group.members) or self._is_self_assigned
+        return bool(self._group.members) or self._evidence.is_self_assigned
 
     @cached_property
     def _unsubscribed(self) -> set[str]:
-        topics = topics_read(self._group) if self._group.members and not self._is_self_assigned else None
+        topics = topics_read(self._group) if self._group.members and not self._evidence.is_self_assigned else None
         return set() if topics is None else self._topics.keys() - topics
 
     @cached_property
@@ -369,7 +363,7 @@ class _Judge:
         entry, absent_s = position.entry, self._now_s - self._evidence.memberships[-1].at_s
         if entry.member or entry.topic in self._topics_being_assigned:
             return True
-        if self._is_self_assigned:
+        if self._evidence.is_self_assigned:
             silent_s = self._now_s - self._evidence.committed_s
             is_committing = silent_s < max(self._patience_s, position.patience_s)
             return is_committing or (position.still_s < position.patience_s and self._is_written)
@@ -414,7 +408,8 @@ class _Judge:
         }
         progress = max(kinds, key=kinds.__getitem__)
         span, unread = duration_text(still_s * 1000), counted(self._unread(position), "record")
-        reason = f"the committed offset has not moved for {span}, with {unread} unread"
+        may_be_longer = self._evidence.standstills[entry[:2]].step is None and position.suspected_s > PAST_S * 0.75
+        reason = f"the committed offset has not moved for {'at least ' * may_be_longer}{span}, with {unread} unread"
         if entry.committed is None:
             reason = f"the group has never committed, although at least {unread} arrived in {span}"
         reason, blames = reason + _STALL_TEXTS.get(progress, ""), self._blames_record(position, progress)
@@ -457,16 +452,19 @@ class _Judge:
             return self._undecided(
                 position, "the group has never committed, with at least {} unread", "never-committed"
             )
-        if not slow and self._keeps_up(position):
+        is_watched = evidence.watched_s < self._now_s
+        if not slow and self._keeps_up(position) and not (is_watched and self._slips(position)):
             return _KEEPS_UP
         if self._allowance_s < position.rhythm_s >= position.age_s - self._allowance_s:
             reason = f"the consumer usually commits here after {_text(position.rhythm_s)}"
             return LagVerdict("ok", reason, progress="delayed")
         if pace is None:
             return self._undecided(position, "{} unread; a lag trend needs more than one sample")
+        delay_s = self._topics[entry.topic].delays_s[0]
         if (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
-            reason = f"the consumer usually reads {_text(self._topics[entry.topic].delays_s[0])} late"
-            return LagVerdict("ok", reason, progress="delayed")
+            if self._slips(position, delay_s):
+                return self._undecided(position, "{} unread; the lag grows beyond the usual delay", "lag-growing")
+            return LagVerdict("ok", f"the consumer usually reads {_text(delay_s)} late", progress="delayed")
         aging = _aging(evidence.record_times.get(entry[:2], ()))
         if slow:
             return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(pace.lag, "record")), never=True, aging=aging)
@@ -495,8 +493,21 @@ class _Judge:
         is_covered = evidence.has_past and len(self._samples) < 3 and self._unread(position) <= _LATE * step
         return position.suspected_s <= self._allowance_s and (position.age_s <= self._allowance_s or is_covered)
 
+    def _slips(self, position: _Position, usual_s: float = 0.0) -> bool:
+        """Return whether the lag grows, and the oldest unread record has waited for longer than is usual."""
+        evidence, (column, entry) = self._evidence, position[:2]
+        arrival_s = max(evidence.oldest_s(entry), evidence.timeline.reached_s(column, entry.aged_offset))
+        is_late = self._now_s - arrival_s > usual_s + self._interval_s + SLACK_S
+        return is_late and lag_growths(self._samples).count(True) > 1
+
     def _is_delayed_as_usual(self, position: _Position) -> bool:
         return self._limits == LagLimits() and position.age_s < self._topics[position.entry.topic].delays_s[1]
+
+    def _with_habit(self, verdict: LagVerdict, position: _Position) -> LagVerdict:
+        usual_s = max(position.rhythm_s, self._topics[position.entry.topic].delays_s[0])
+        excused_s = max(1.0, position.age_s - 1.5 * self._interval_s - SLACK_S)
+        is_excused = verdict.progress in ("delayed", "between-runs")
+        return verdict._replace(usual_s=usual_s, excused_s=excused_s if is_excused else 0.0)
 
     def _with_facts(self, verdict: LagVerdict, entry: PartitionLag, position: _Position) -> LagVerdict:
         evidence = self._evidence

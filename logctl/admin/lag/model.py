@@ -16,6 +16,7 @@ from logctl.admin.groups.lag_figures import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.lag.evidence import LagEvidence
 from logctl.admin.lag.judge import ALL_READ, LagLimits, judge_partitions
+from logctl.admin.lag.pace import lag_growths
 from logctl.admin.lag.samples import SHORT_GAP_S, add_sample
 from logctl.admin.lag.share_verdict import ShareHistory
 from logctl.admin.lag.trend import HISTORY_S
@@ -46,6 +47,8 @@ class JudgedGroup(NamedTuple):
     """An operator has moved an offset, and the consumer has not shown since that it works."""
     young_for_s: float | None = None
     """The age of a group that may be in one of its first cycles."""
+    is_growing: bool = False
+    """The lag is higher than in one of the last samples."""
 
 
 class LagModel:
@@ -133,7 +136,10 @@ class LagModel:
             verdicts = tuple(_with_held_back(verdict, (entry,)) for verdict, entry in pairs)
         age_s = evidence.samples[-1].at_s - evidence.young_since_s
         young_for_s = age_s if age_s < PAST_S and not allowed_s else None
-        return JudgedGroup(lag, whole, verdicts, was_reset=bool(evidence.resets), young_for_s=young_for_s)
+        is_growing = bool(lag.total) and any(lag_growths(evidence.samples))
+        return JudgedGroup(
+            lag, whole, verdicts, was_reset=bool(evidence.resets), young_for_s=young_for_s, is_growing=is_growing
+        )
 
 
 def _between_runs(verdict: LagVerdict) -> LagVerdict:

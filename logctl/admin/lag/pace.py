@@ -5,6 +5,7 @@ Clients work through one partition's fetch at a time, so these figures are those
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from operator import itemgetter
@@ -15,6 +16,7 @@ from logctl.admin.lag.trend import LagPoint, latest_until
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 
 RATES_S: Final = 30.0
+_DRIFT: Final = 0.05
 
 
 class Pace(NamedTuple):
@@ -68,6 +70,15 @@ def pace_of(evidence: LagEvidence, indexes: Sequence[int], interval_s: float, al
     is_level = max(point.lag for point in points) - last.lag <= 1.5 * interval_s * write_rate + last.lag / 20
     writes = latest_until(samples, first.at_s), samples[-1]
     return Pace(reads, reads_s, writes, last.lag, gain, write_rate, is_level * write_rate / 2)
+
+
+def lag_growths(samples: Sequence[OffsetSample]) -> list[bool]:
+    """Return for each of the three previous samples whether the group's lag has grown since, by more than the timing
+    of commits and samples explains."""
+    last = samples[-1]
+    known = [column for column, pair in enumerate(zip(last.committed, last.ends, strict=True)) if UNKNOWN not in pair]
+    points = lag_points(samples[-4:], known, -math.inf) if known else []
+    return [points[-1].lag - one.lag > _DRIFT * (points[-1].end - one.end) for one in points[:-1]]
 
 
 class Commit(NamedTuple):

@@ -80,6 +80,9 @@ def _replace_memberships(evidence: LagEvidence, log: GroupLog) -> None:
         earlier = [entry for entry in logged if entry.at_s < evidence.watched_s]
         known = [Membership(-math.inf, frozenset() if earlier else known[0].members), *known]
         evidence.rejoined_s = [known[0], *earlier][-1].at_s
+    if log.changes and not log.changes[0].members:
+        firsts_ms = (commits[0].at_ms for commits in log.commits.values() if commits)
+        evidence.cut_run_s = (log.changes[0].at_ms - min(firsts_ms, default=log.changes[0].at_ms)) / 1000
     if logged:
         before = [entry for entry in known if entry.at_s < logged[0].at_s - _SAME_TIME_S]
         after = [entry for entry in known if entry.at_s > logged[-1].at_s + _SAME_TIME_S]

@@ -49,6 +49,10 @@ class LagVerdict(NamedTuple):
     """The next record is the likely cause of a stall."""
     facts: str = ""
     """What is known of a late partition without a verdict: '12 min behind, last commit 4 s ago'."""
+    usual_s: float = 0.0
+    """The wait that the group's rhythm or usual delay explains."""
+    excused_s: float = 0.0
+    """The part of the oldest unread record's wait that only such a habit makes ok."""
 
     @property
     def lag_rate(self) -> float | None:

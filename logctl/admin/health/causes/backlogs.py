@@ -42,6 +42,7 @@ class GroupReadings(NamedTuple):
     listed_groups: frozenset[str] = frozenset()
     reset_groups: frozenset[str] = frozenset()
     described_groups: Sequence[GroupLag] = ()
+    growing_groups: frozenset[str] = frozenset()
 
 
 class UnassignedGroups:
@@ -97,6 +98,7 @@ class BacklogReader:
             frozenset(lag.group.name for lag in groups),
             frozenset(group.found.group.name for group in judged if group.was_reset),
             groups,
+            frozenset(group.found.group.name for group in judged if group.is_growing),
         )
 
     def retention(self, cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RetentionRules]:
@@ -135,7 +137,7 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             lag.is_fully_scaled,
             young_for_s,
         )
-        for lag, _, verdicts, quota, low_quota, _, young_for_s in groups
+        for lag, _, verdicts, quota, low_quota, _, young_for_s, _ in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
 

@@ -168,6 +168,8 @@ class Evidence(NamedTuple):
     reset_groups: frozenset[str] = frozenset()
     """The groups whose consumers have not shown since an operator's reset that they work."""
     described_groups: Sequence[GroupLag] = ()
+    growing_groups: frozenset[str] = frozenset()
+    """The groups whose lag is higher than in one of the last samples."""
     previous_causes: Sequence[Cause] = ()
     unfinished_work: Sequence[Cause] = ()
     onsets: Mapping[str, Onset] = MappingProxyType({})

@@ -43,7 +43,8 @@ class Problem(NamedTuple):
     `was_critical`, `was_standing`, `was_losing` and `extent`: the worst that was announced.
     `is_restored`: only an earlier process saw the cause. `record`: of the last announced stall.
     `skips`: the records whose skip was announced. `new_stalls`: the returns that counted as new problems.
-    `title`: as last announced. The end repeats that title, because a repair can change the cause's own title."""
+    `title`: as last announced. The end repeats that title, because a repair can change the cause's own title.
+    `usual_s`: the wait that a group's habits explained when the cause was first reported."""
 
     cause: Cause
     seen_ms: int
@@ -61,6 +62,7 @@ class Problem(NamedTuple):
     skips: Sequence[str] = ()
     new_stalls: int = 0
     was_losing: bool = False
+    usual_s: float = 0.0
 
     @property
     def is_open(self) -> bool:
@@ -83,13 +85,14 @@ class WatchState(NamedTuple):
 
 class WatchRound(NamedTuple):
     """`has_recovered` judges a problem whose cause is not reported, and returns None if the round gives no sign of an
-    end. `gaps`: the names of what the round could not read."""
+    end. `gaps`: the names of what the round could not read. `usual_s` gives a new problem's field of that name."""
 
     now_ms: int
     interval_ms: int
     causes: Sequence[Cause]
     has_recovered: Callable[[Problem], bool | None]
     gaps: Sequence[str] = ()
+    usual_s: Callable[[Cause], float] = lambda _: 0.0
 
 
 def problem_key(cause: Cause) -> str:
@@ -179,9 +182,11 @@ def _reported(problem: Problem | None, causes: Sequence[Cause], health: WatchRou
     cause = _leading_cause(problem, causes, health.now_ms)
     new = Problem(cause, health.now_ms, health.gaps)
     if problem is None or not _is_remembered(problem, health.now_ms):
-        return new
+        return new._replace(usual_s=health.usual_s(cause))
     if problem.ended_ms is not None:
-        return new._replace(is_flapping=True, record=problem.record, new_stalls=problem.new_stalls)
+        return new._replace(
+            is_flapping=True, record=problem.record, new_stalls=problem.new_stalls, usual_s=problem.usual_s
+        )
     return problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False)
 
 

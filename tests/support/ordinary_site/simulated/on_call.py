@@ -34,10 +34,14 @@ class Pager:
         evidence = evidence._replace(
             checked_groups={GROUP}, reset_groups=reset, described_groups=[statement.judged.found]
         )
+        evidence = evidence._replace(growing_groups=frozenset([GROUP] if statement.judged.is_growing else []))
         with patch.object(endings, "recent_logs", lambda *_: {GROUP: log} if log else {}):
             evidence = endings.with_earlier_resets(None, evidence, self.state.problems, None)
         judge = partial(endings.has_recovered, evidence, (), ())
-        state = advance(self.state, WatchRound(evidence.now_ms, interval_s * 1000, statement.causes, judge))
+        usual_s = partial(endings.usual_wait_s, evidence)
+        state = advance(
+            self.state, WatchRound(evidence.now_ms, interval_s * 1000, statement.causes, judge, (), usual_s)
+        )
         self.messages += [(at_s, event.transition, event.cause["title"]) for event in state.outbox]
         self.state = state._replace(outbox=[])
 
@@ -189,6 +193,95 @@ def returns_after_ten_minutes(app):
     app.start(1)
 
 
+def dies_again(app, run_s=None, first_run_s=300):
+    _begin(app, 2, 1)
+    yield first_run_s
+    app.start(0)
+    yield FAULT
+    yield 330
+    app.start(1)
+    yield run_s or app.chance.randint(25, 40)
+    app.start(0)
+
+
+def dies_again_after_a_while(app):
+    yield from dies_again(app, 100)
+
+
+def old_service_dies_again(app):
+    yield from dies_again(app, 30, 1500)
+
+
+def runs_once(app, run_s=105):
+    app.rate = 1
+    app.consumers, app.committed = [], {}
+    yield 400
+    app.habits, app.interval_s, app.capacity = LIBRDKAFKA, 5, 200
+    app.start(1)
+    yield run_s
+    app.start(0)
+    yield FAULT
+
+
+def runs_twice(app):
+    yield from runs_once(app)
+    yield 190
+    app.start(1)
+    yield 30
+    app.start(0)
+
+
+def _slow(app):
+    _begin(app, 1, 2)
+    app.capacity = 1
+    yield FAULT
+    yield 480
+
+
+def lag_stays_level(app):
+    yield from _slow(app)
+    app.capacity = 2
+
+
+def remedy_helps_for_a_minute(app):
+    yield from _slow(app)
+    app.capacity = 200
+    yield 60
+    app.capacity = 1.6
+
+
+def skips_to_the_end_by_itself(app):
+    yield from _slow(app)
+    app.capacity = 1.5
+    while True:
+        app.committed[0] = len(app.arrivals[0])
+        app.rebalance(0)
+        yield 300
+
+
+def producer_goes_quiet(app):
+    yield from _slow(app)
+    app.rate, app.paused = 0, {0}
+
+
+def delayed_consumer_recovers(app):
+    yield from retry_consumer(app)
+    app.rate = 1
+    yield 1300
+    app.paused = {0}
+    yield FAULT
+    yield 270
+    app.paused = set()
+
+
+def timer_job_recovers(app):
+    for span_s in timer_job(app, 120, 7):
+        yield span_s
+        if 1300 < app.now_s < 1420 and not app.consumers:
+            yield FAULT
+            yield 360
+
+
 YOUNG = [file_sink, checkpointing_job, timer_job, short_timer_job, retry_consumer]
 NEVER_CURED = [
     skips_do_not_help,
@@ -198,5 +291,14 @@ NEVER_CURED = [
     slow_after_a_reset_to_the_end,
     crashes_between_samples,
     dies_with_old_event_times,
+    dies_again,
+    dies_again_after_a_while,
+    runs_once,
+    runs_twice,
+    lag_stays_level,
+    remedy_helps_for_a_minute,
+    skips_to_the_end_by_itself,
+    producer_goes_quiet,
 ]
 CURED = [skip_helps, returns_after_ten_minutes]
+CURED_WITH_HABIT = [delayed_consumer_recovers, timer_job_recovers]

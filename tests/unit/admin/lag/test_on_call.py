@@ -48,14 +48,50 @@ def test_a_cured_group_gets_its_end(play, restart_s):
         assert sent[-1][0] < 1050
 
 
+@pytest.mark.parametrize("play", stories.CURED_WITH_HABIT)
+def test_a_habit_that_is_older_than_the_problem_ends_the_problem(play):
+    for seed in SEEDS:
+        *_, (_, _, pager) = on_call(play, seed, 2400)
+        sent = pager.messages
+        assert [kind for _, kind, _ in sent if kind in ("began", "ended")] == ["began", "ended"], (seed, sent)
+
+
+@pytest.mark.parametrize(
+    ("play", "at_s"),
+    [
+        (stories.dies_again, 800),
+        (stories.runs_once, 800),
+        (stories.runs_twice, 860),
+        (stories.old_service_dies_again, 2000),
+    ],
+)
+def test_one_gap_is_no_schedule(play, at_s):
+    watcher = Watcher(play, 0)
+    watcher.play(at_s)
+    assert watcher.single_run().warnings == ["Group app has no members"]
+
+
+@pytest.mark.parametrize(("at_s", "is_minimum"), [(600, False), (1800, True)])
+def test_a_stall_that_is_older_than_the_past_is_given_as_a_minimum(at_s, is_minimum):
+    def hangs(app):
+        yield from stories.file_sink(app, 5)
+        yield 300
+        app.is_frozen = True
+
+    watcher = Watcher(hangs, 0)
+    watcher.play(at_s)
+    verdict = watcher.single_run().judged.verdict
+    assert (verdict.word, "for at least" in verdict.reason) == ("stalled", is_minimum)
+
+
 @pytest.mark.parametrize("play", [*YOUNG, *NEVER_CURED, *CURED])
 def test_a_watcher_does_not_contradict_a_command(play):
-    """Either may lack a verdict. A watcher's samples are further apart, so a slow trend may show two minutes later."""
+    """Either may lack a verdict. A watcher's samples are further apart, so a slow trend may show one round later."""
     wrong, missed = [], 0
     for watcher, statement, _ in on_call(play, 0):
         command = command_beside(watcher)
         missed = missed + 1 if command.warnings and statement.judged.verdict.word == "ok" else 0
-        is_missed = missed > (4 if command.judged.verdict.word == "falling-behind" else 0)
+        is_missed = missed > (1 if command.judged.verdict.word == "falling-behind" else 0)
         if is_missed or (statement.warnings and command.judged.verdict.word == "ok"):
             wrong.append((watcher.app.now_s, statement.warnings, command.warnings))
     assert wrong == []
