@@ -109,6 +109,8 @@ def worker_properties(
     prefix = re.sub(r"[^A-Za-z0-9._-]", "-", group)
     derived = {"bootstrap.servers": bootstrap, "group.id": group, "offset.flush.interval.ms": "10000"}
     derived |= {"key.converter": _JSON_CONVERTER, "value.converter": _JSON_CONVERTER}
+    # With Apache's default, a sink would also write the aborted results of the SQL service and of the mirror.
+    derived["consumer.isolation.level"] = "read_committed"
     for kind, suffix in _TOPICS.items():
         derived[f"{kind}.storage.topic"] = f"{prefix}-{suffix}"
         derived[f"{kind}.storage.replication.factor"] = str(min(3, brokers))

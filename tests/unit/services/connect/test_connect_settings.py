@@ -146,3 +146,9 @@ def test_logins_add_the_extension_and_refuse_what_would_evade_it() -> None:
             with_basic_auth({name: value}, "")
     with pytest.raises(UsageError, match="KAFKA_OPTS"):
         with_basic_auth({}, "-Djava.security.auth.login.config=own.conf")
+
+
+def test_sinks_read_committed_records_unless_the_operator_says_otherwise() -> None:
+    name = "consumer.isolation.level"
+    assert worker_properties({}, "b:1", {}, 1, [])[name] == "read_committed"
+    assert worker_properties({name: "read_uncommitted"}, "b:1", {}, 1, [])[name] == "read_uncommitted"
