@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.definitions import QueryDefinition, replanned
+from logctl.services.sql.model.ksql.rules import QueryRules
 
 
 def reads_records_of(new: SqlRelation, old: SqlRelation) -> bool:
@@ -30,6 +32,49 @@ def extends(new: SqlRelation, old: SqlRelation) -> bool:
         and (new.timestamp_column, new.timestamp_format) == (old.timestamp_column, old.timestamp_format)
         and reads_records_of(new, old)
     )
+
+
+def serves_input(new: SqlRelation, old: SqlRelation, query: QueryDefinition) -> bool:
+    """Return whether the query can go on with its input `old`, although that input is now defined as `new`.
+
+    The input may gain columns. It may lose the value columns and STRUCT fields without which the query's statement
+    gives the same result columns, if its format finds fields by name."""
+    from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, record_parts
+
+    if extends(new, old):
+        return True
+    value = record_parts(old)[1]
+    if value.is_unwrapped or value.format not in ("JSON", *SCHEMA_FORMATS):
+        return False
+    new_types = {column.name: column.type for column in new.columns}
+    columns = [
+        column if column.is_key else column._replace(type=_shared_type(column.type, new_types[column.name]))
+        for column in old.columns
+        if column.is_key or column.name in new_types
+    ]
+    narrowed = old._replace(columns=tuple(columns))
+    if not extends(new, narrowed):
+        return False
+    without = query._replace(inputs=tuple(narrowed if used == old else used for used in query.inputs))
+    rules = QueryRules(query.version)
+    try:
+        return replanned(without, rules).sink.columns == replanned(query, rules).sink.columns
+    except UsageError:
+        return False
+
+
+def _shared_type(old: str, new: str) -> str:
+    """Return the type `old` without the STRUCT fields that the type `new` lacks."""
+    from logctl.services.sql.model.ksql import type_rules as types
+
+    family = types.family(old)
+    if old == new or family != types.family(new) or not types.is_nested(old):
+        return old
+    if family == "STRUCT":
+        kept, fields = types.struct_fields(new), types.struct_fields(old).items()
+        return types.struct_type((name, _shared_type(type_, kept[name])) for name, type_ in fields if name in kept)
+    element = _shared_type(types.element_type(old), types.element_type(new))
+    return f"{element}[]" if family == "ARRAY" else types.map_type(element)
 
 
 def continued_query(old: QueryDefinition, new: QueryDefinition) -> QueryDefinition | None:

@@ -28,7 +28,7 @@ from logctl.services.sql.model.definitions import (
     relation_record,
     retirement_record,
 )
-from logctl.services.sql.model.evolution import extends
+from logctl.services.sql.model.evolution import extends, serves_input
 
 DefinitionRecord = tuple[bytes, bytes | None]
 _NO_RELATION_HINT: Final = (
@@ -149,9 +149,19 @@ def _check_users(definitions: SqlDefinitions, relation: SqlRelation) -> None:
     users = [
         query
         for query in definitions.queries.values()
-        if any(used.name == relation.name and not extends(relation, used) for used in (*query.inputs, query.sink))
+        if any(
+            used.name == relation.name and not _serves(relation, used, query) for used in (*query.inputs, query.sink)
+        )
     ]
-    refuse_users(f"{label(relation)} can only gain columns while other queries use it", users)
+    problem = (
+        f"{label(relation)} can only gain columns, or lose columns that no query reads, while other queries use it"
+    )
+    refuse_users(problem, users)
+
+
+def _serves(relation: SqlRelation, used: SqlRelation, query: QueryDefinition) -> bool:
+    """Return whether the query can go on with `used`, its own definition of the relation."""
+    return extends(relation, used) if used == query.sink else serves_input(relation, used, query)
 
 
 def refuse_users(problem: str, users: Sequence[QueryDefinition]) -> None:
@@ -204,7 +214,8 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
     if query.id in definitions.retired_ids:
         raise _stale(f"query {query.id} has been created and terminated")
     for relation in (*query.inputs, query.sink):
-        if relation.name not in definitions.relations or not extends(definitions.relations[relation.name], relation):
+        current = definitions.relations.get(relation.name)
+        if current is None or not _serves(current, relation, query):
             raise _stale(f"{label(relation)} has been dropped or replaced")
     if cycle := find_cycle(definitions.queries.values(), query):
         raise OperationFailed(
