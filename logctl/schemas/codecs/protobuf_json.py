@@ -10,6 +10,7 @@ import json
 import math
 from base64 import b64encode
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import date, time
 from decimal import Decimal
 from typing import Any, Final
@@ -29,9 +30,14 @@ _Conversion = Callable[[Any], Any]
 
 class ProtobufDocuments:
     """`seen`: the descriptors of the messages that records have used; a schema may define several.
-    `check`: takes a record's descriptor, and raises ValueError to refuse the record."""
+    `check`: takes a record's descriptor, and raises ValueError to refuse the record.
+    `latest`: a later version of the schema, whose added fields the documents get with their defaults."""
 
-    def __init__(self, codec: ProtobufCodec, check: Callable[[Any], None] | None = None) -> None:
+    def __init__(
+        self, codec: ProtobufCodec, check: Callable[[Any], None] | None = None, latest: ProtobufCodec | None = None
+    ) -> None:
+        self._latest_pools = {message.file.pool for message in latest.message_types()} if latest else set()
+        self._defaults: dict[Any, dict[str, Any]] = {}
         self._check = check
         self.seen: dict[Any, None] = {}
         self._codec = codec
@@ -74,9 +80,27 @@ class ProtobufDocuments:
             _refuse_other_types(message_class.FromString(payload))
         return _json(document)
 
+    def added_fields(self, descriptor: Any) -> list[Any]:
+        """Return the fields that only the latest version of a message has, and that cannot be unset.
+
+        A field whose number or name the message has was renamed or renumbered, so a default would hide its value."""
+        numbers, names = descriptor.fields_by_number, {field.name.lower() for field in descriptor.fields}
+        for pool in self._latest_pools:
+            with suppress(KeyError):
+                fields = pool.FindMessageTypeByName(descriptor.full_name).fields
+                added = (field for field in fields if field.number not in numbers and field.name.lower() not in names)
+                return [field for field in added if not field.has_presence]
+        return []
+
+    def _default(self, field: Any) -> Any:
+        if is_repeated(field):
+            return {} if is_map(field) else []
+        return (self._of_item(field) or _unchanged)(field.default_value)
+
     def _document(self, message: Any) -> dict[str, Any]:
         descriptor = message.DESCRIPTOR
         if descriptor not in self._fields:
+            self._defaults[descriptor] = {field.name: self._default(field) for field in self.added_fields(descriptor)}
             fields = descriptor.fields
             self._fields[descriptor] = [(field.name, field.has_presence, self._conversion(field)) for field in fields]
         document: dict[str, Any] = {}
@@ -85,6 +109,8 @@ class ProtobufDocuments:
                 document[name] = None
             else:
                 document[name] = getattr(message, name) if convert is None else convert(getattr(message, name))
+        if self._latest_pools:
+            document |= self._defaults[descriptor]
         if descriptor.extension_ranges:
             for field, value in message.ListFields():
                 if field.is_extension:

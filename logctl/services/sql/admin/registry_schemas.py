@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Collection, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
 from functools import cache, cached_property, lru_cache
+from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.services import service_of
@@ -41,6 +44,8 @@ if TYPE_CHECKING:
 
 _HEADER_BYTES: Final = 5
 _SCHEMAS_KEPT: Final = 256
+_INCOMPATIBLE: Final = 409
+"""The registry's error code for a schema that its subject's compatibility level forbids."""
 _UNKNOWN_ID: Final = (1 << 32) - 1
 """Stands for an id header that names no schema of the registry, whose ids have 31 bits."""
 _ROWS_AT_ONCE_MIN: Final = 2000
@@ -56,17 +61,30 @@ def registry_schemas(
     return _RegistrySchemas(session, files or {}, has_registry)
 
 
+def level_remedy(subject: str) -> str:
+    """Return the advice that makes a subject accept an incompatible schema."""
+    return (
+        f"allow any schema with `logctl schema compatibility NONE {quote(subject)}`, "
+        "after which the topic's consumers may fail to read some records"
+    )
+
+
 class _SchemaReader:
-    """`to_json` takes a payload with its schema id, and raises ValueError. `latest`: the Avro schema whose defaults
-    the records get; `with_defaults` adds them to a document of `flat_avro`."""
+    """`to_json` takes a payload with its schema id, and raises ValueError. `latest`: the schema of the same
+    format whose defaults the records get; `with_defaults` adds them to a document of `flat_avro`."""
 
     def __init__(
-        self, registered: RegisteredCodec, declared: ColumnType | None, refuses_oneofs: bool, latest: AvroType | None
+        self,
+        registered: RegisteredCodec,
+        declared: ColumnType | None,
+        refuses_oneofs: bool,
+        latest: RegisteredCodec | None,
     ) -> None:
         self.with_defaults: Callable[[str], str] | None = None
         self._extended: AvroType | None = None
         self._registered = registered
         self._messages: dict[Any, None] = {}
+        self._added_fields: Callable[[Any], list[Any]] = lambda _: []
         self.to_json: Callable[[bytes], str] = _json_text
         codec: Any = registered.codec
         self._avro: AvroType | None = None
@@ -78,12 +96,15 @@ class _SchemaReader:
             # A longer decimal would silently become NULL in its DECIMAL column.
             self.to_json = avro_to_json(self._avro, codec.within_precision())
             if latest is not None:
-                self._add_defaults(root, latest if declared is None else with_time_numbers(latest, declared))
+                later = latest.schema.root
+                self._add_defaults(root, later if declared is None else with_time_numbers(later, declared))
         elif registered.schema_type == "PROTOBUF":
             from logctl.schemas.codecs.protobuf_json import ProtobufDocuments
 
-            documents = ProtobufDocuments(codec, _oneof_check(declared) if declared and refuses_oneofs else None)
-            self.to_json, self._messages = documents.to_json, documents.seen
+            check = _oneof_check(declared) if declared and refuses_oneofs else None
+            later_codec: Any = latest and latest.codec
+            documents = ProtobufDocuments(codec, check, later_codec)
+            self.to_json, self._messages, self._added_fields = documents.to_json, documents.seen, documents.added_fields
         elif with_numbers := decimal_reader(_root_type(registered), declared):
             self.to_json = lambda payload: with_numbers(_json_text(payload))
 
@@ -109,7 +130,7 @@ class _SchemaReader:
             return _root_type(self._registered)
         fields: dict[str, ColumnType] = {}
         for message in list(self._messages):
-            for name, member in SchemaTypes().of_message(message).fields():
+            for name, member in SchemaTypes(added_fields=self._added_fields).of_message(message).fields():
                 fields[name] = member if fields.get(name, member) == member else ColumnType("JSON")
         return ColumnType("STRUCT", tuple(fields.values()), tuple(fields))
 
@@ -135,7 +156,7 @@ class _RegistrySchemas:
         self._cached_reader = lru_cache(_SCHEMAS_KEPT)(self._new_reader)
 
     def _reader(self, schema_id: int, declared: ColumnType | None, refuses_oneofs: bool, subject: str) -> _SchemaReader:
-        has_defaults = schema_id not in self._files and self._of_id(schema_id).schema_type == "AVRO"
+        has_defaults = schema_id not in self._files and self._of_id(schema_id).schema_type in ("AVRO", "PROTOBUF")
         return self._cached_reader(schema_id, declared, refuses_oneofs, subject if has_defaults else "")
 
     def _new_reader(
@@ -147,8 +168,10 @@ class _RegistrySchemas:
         except (AccessDenied, UnusableSchema) as error:
             latest = None
             self._session.front_end.warn(f"older records get no defaults from subject {subject}: {error.message}")
-        root = latest.schema.root if latest and latest.schema_type == "AVRO" and latest.id != schema_id else None
-        return _SchemaReader(self._of_id(schema_id), declared, refuses_oneofs, root)
+        registered = self._of_id(schema_id)
+        if latest and (latest.id == schema_id or latest.schema_type != registered.schema_type):
+            latest = None
+        return _SchemaReader(registered, declared, refuses_oneofs, latest)
 
     def _of_id(self, schema_id: int) -> RegisteredCodec:
         if schema_id in self._files:
@@ -190,6 +213,31 @@ class _RegistrySchemas:
     def _of_part(self, part: RecordPart) -> RegisteredCodec | None:
         schema_id = part.options.schema_id
         return self._latest(part.subject) if schema_id is None else self._registry().of_id(schema_id)
+
+    def other_messages(self, part: RecordPart, payloads: Iterable[bytes | None]) -> list[str]:
+        from logctl.services.sql.model.row_payloads import protobuf_message
+
+        if (registered := self._of_part(part)) is None or registered.schema_type != "PROTOBUF":
+            return []
+        used = Counter(self._message_name(payload) for payload in payloads if payload)
+        codec: Any = registered.codec
+        known = {message.full_name for message in codec.message_types()}
+        try:
+            selected = protobuf_message(registered, part.options.schema_name).full_name
+        except ValueError:
+            return []
+        return [] if selected in used else [name for name, _ in used.most_common() if name in known]
+
+    def _message_name(self, payload: bytes) -> str:
+        """Return the full name of the payload's Protobuf message, or else an empty string."""
+        if len(payload) < _HEADER_BYTES or payload[0]:
+            return ""
+        with suppress(ValueError, UnusableSchema):
+            registered = self._of_id(int.from_bytes(payload[:_HEADER_BYTES]))
+            if registered.schema_type == "PROTOBUF":
+                codec: Any = registered.codec
+                return str(codec.indexed_class(payload[_HEADER_BYTES:])[0].DESCRIPTOR.full_name)
+        return ""
 
     def is_json_schema(self, schema_id: int) -> bool:
         return self._of_id(schema_id).schema_type == "JSON"
@@ -306,6 +354,18 @@ class _RegistrySchemas:
     def encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
         The function raises ValueError for a row that the schema cannot hold."""
+        from logctl.schemas.registry_client import RegistryRefusal
+
+        try:
+            return self._registered_encoder(part)
+        except RegistryRefusal as error:
+            remedy = f"check the schema registry, the mode of subject {part.subject} and the right to write to it"
+            if error.code == _INCOMPATIBLE:
+                remedy = f"keep the columns compatible with the subject, or {level_remedy(part.subject)}"
+            error.hint = error.hint or remedy
+            raise
+
+    def _registered_encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         from logctl.services.sql.model.row_payloads import own_payloads
 
         latest = self._latest(part.subject)

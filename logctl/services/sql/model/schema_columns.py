@@ -6,7 +6,7 @@ A field that SQL has no type for is JSON: a union of several types, a recursive 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -107,9 +107,11 @@ def union_struct(declared: ColumnType, registered: ColumnType, path: FieldPath =
 class SchemaTypes:
     """For one schema. A named type may be used many times, so the number of types that are spelled out is limited.
 
-    `as_connect`: with the types that Kafka Connect's converters give. `outer`: the types that enclose this one."""
+    `as_connect`: with the types that Kafka Connect's converters give. `outer`: the types that enclose this one.
+    `added_fields`: gives the fields that a Protobuf message has gained in a later version."""
 
-    def __init__(self, *, as_connect: bool = False) -> None:
+    def __init__(self, *, as_connect: bool = False, added_fields: Callable[[Any], list[Any]] = lambda _: []) -> None:
+        self._added_fields = added_fields
         self._as_connect = as_connect
         self._left = _TYPES_MAX
 
@@ -137,7 +139,8 @@ class SchemaTypes:
         """`message`: a Protobuf descriptor."""
         if self._is_cut(message, outer):
             return _JSON
-        struct = _struct(((field.name, self._of_field(field, (*outer, message))) for field in message.fields), outer)
+        fields = (*message.fields, *self._added_fields(message))
+        struct = _struct(((field.name, self._of_field(field, (*outer, message))) for field in fields), outer)
         names = [oneof.name.lower() for oneof in message.oneofs]
         return struct._replace(union_names=(*names, *(f"{name}_{number}" for number, name in enumerate(names))))
 

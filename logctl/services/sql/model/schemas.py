@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
@@ -55,6 +55,10 @@ class SqlSchemas(Protocol):
     def latest_type(self, part: RecordPart) -> ColumnType | None:
         """Return the type of the same schema with all of its notes, and with JSON for what SQL has no type for."""
 
+    def other_messages(self, part: RecordPart, payloads: Iterable[bytes | None]) -> list[str]:
+        """Return the full names of the messages of the part's Protobuf schema that the payloads have, the most frequent
+        first. The list is empty if a payload has the message that the part selects."""
+
     def is_json_schema(self, schema_id: int) -> bool:
         """Return whether the payloads of a usable schema are JSON text, which may not fit that schema."""
 
@@ -72,7 +76,7 @@ class SqlSchemas(Protocol):
         """Decode each payload that starts with a schema id. Other payloads stay as they are. A date or time
         of Avro is a number where `declared`, the type of a payload, has an integer. Connect's base64 decimals
         are numbers. `refuses_oneofs`: a payload is unreadable if a declared STRUCT stands for a Protobuf oneof.
-        Avro records get the defaults of the fields that only the latest schema of `subject` has."""
+        Avro and Protobuf records get the defaults of the fields that only the latest schema of `subject` has."""
 
     def check_schema_id(self, part: RecordPart) -> None:
         """Raise UsageError unless the part's columns can be written in the schema of its `schema_id`."""

@@ -146,6 +146,8 @@ def _misfits(reads: AdhocReads, relation: SqlRelation, chunks: Sequence[RecordCh
     if MASK.encode() not in keys:
         yield from key_misfits(relation, keys)
     for part in record_parts(relation)[relation.is_windowed :]:
+        if part.columns and part.format == "PROTOBUF":
+            yield from _message_misfits(reads, part, chunks)
         if part.columns and part.format in ("JSON", *SCHEMA_FORMATS):
             yield from field_misfits(row_type(part.columns), list(_documents(reads, part, chunks)), part.name)
     if reads.has_masks:  # a masked time or window would look like an unreadable record
@@ -157,6 +159,20 @@ def _misfits(reads: AdhocReads, relation: SqlRelation, chunks: Sequence[RecordCh
             f"{count:,} of {counted(len(keys), 'sampled record')} cannot be read; "
             f"the first is in partition {partition} at offset {offset}: {reason}",
             "queries skip such records, so check the formats and the types of the columns",
+        )
+
+
+def _message_misfits(reads: AdhocReads, part: RecordPart, chunks: Sequence[RecordChunk]) -> Iterator[SampleMisfit]:
+    """Yield a misfit if the columns are the fields of a Protobuf message that no sampled record has."""
+    selected = reads.schemas.latest_type(part)
+    if not selected or {name.upper() for name in selected.names} != {column.name.upper() for column in part.columns}:
+        return
+    columns = (getattr(reads.schemas.with_ids(chunk, [part.name]), f"{part.name}s") for chunk in chunks)
+    if used := reads.schemas.other_messages(part, (payload for column in columns for payload in column.to_list())):
+        yield SampleMisfit(
+            f"the {part.name} columns are the fields of a Protobuf message that no sampled record has",
+            f"to read the records' message, add {part.name.upper()}_SCHEMA_FULL_NAME='{used[0]}' to WITH (...), "
+            "and repeat the statement with CREATE OR REPLACE",
         )
 
 
