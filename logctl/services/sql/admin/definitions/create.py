@@ -38,6 +38,7 @@ from logctl.services.sql.admin.definitions.rules import (
 )
 from logctl.services.sql.admin.definitions.sample_checks import SampleChecks
 from logctl.services.sql.admin.definitions.schema_checks import (
+    check_existing_subjects,
     precision_warnings,
     refuse_union_structs,
     type_lookup,
@@ -58,7 +59,7 @@ from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, former_rules, replanned
-from logctl.services.sql.model.evolution import extends
+from logctl.services.sql.model.evolution import serves_input
 from logctl.services.sql.model.formats.rules import check_formats, check_writable, record_parts
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation, is_declared_by
@@ -214,6 +215,8 @@ class _DefinitionDraft:
             settings = {name: self._settings_of(name) for name in query.input_topics}
             query = self._replacements.replace_query(existing, query, settings)
         self._prepare_sink(query, plan, statement.properties, is_replaced=existing is not None)
+        if existing is None:
+            self._check_subjects(query)
         if existing is None and plan.sink.topic not in self._new_topics:
             used = new_queries.existing_topic(self._session, plan.sink.topic)
             query = query._replace(foreign_ends=self._check_used_topic(plan.sink, used))
@@ -233,7 +236,14 @@ class _DefinitionDraft:
             topic = new_queries.existing_topic(self._session, plan.sink.topic)
             new_queries.refuse_reserved_topic(self._session, topic.name, topic)
         self._warnings += self._samples.expiry_warnings(plan, entry.options)
-        self._commit(None, self._new_query(entry, plan))
+        query = self._new_query(entry, plan)
+        if query.engine == "logctl":  # on Flink, the result's existing subject would always give a warning
+            self._check_subjects(query)
+        self._commit(None, query)
+
+    def _check_subjects(self, query: QueryDefinition) -> None:
+        is_new = query.sink.topic in self._new_topics
+        self._warnings += check_existing_subjects(self._session, query, self._latest_type, has_new_topic=is_new)
 
     def _existing(self, name: str) -> SqlRelation | None:
         refuse_unreadable(self._definitions, RELATION_PREFIX + name)
@@ -326,7 +336,7 @@ class _DefinitionDraft:
             and _has_options(query, options)
             and not former_rules(query)
             and self._replacements.emptied_topics.isdisjoint(query.input_topics)
-            and all(map(extends, inputs, query.inputs))
+            and all(serves_input(new, old, query) for new, old in zip(inputs, query.inputs, strict=True))
             and replanned(query._replace(inputs=inputs), QueryRules()).sink.columns == query.sink.columns
         )
 

@@ -25,8 +25,9 @@ from logctl.services.sql.admin.definitions.rules import (
     refuse_unreadable,
     refuse_users,
 )
+from logctl.services.sql.admin.definitions.schema_checks import check_subject
 from logctl.services.sql.admin.queries.rights import revoke_plan
-from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.admin.registry_schemas import level_remedy
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.evolution import continued_query
@@ -102,19 +103,10 @@ class Replacements:
         return new._replace(sink_partitions=len(topic.partitions), has_own_topic=True) if is_placed else new
 
     def _check_schemas(self, old: SqlRelation, new: QueryDefinition) -> None:
-        """Raise OperationFailed if the registry would refuse the new results. Flink makes its own schemas."""
+        """Raise OperationFailed if the registry would refuse the new results."""
         for before, part in zip(record_parts(old), record_parts(new.sink), strict=True):
-            if part.format not in SCHEMA_FORMATS or not part.columns or part == before:
-                continue
-            remedy = "change the subject's level with `logctl schema compatibility`"
-            if new.engine == "flink":
-                self.warnings.append(
-                    f"subject {part.subject} may need a new schema; if the registry refuses that schema, the query "
-                    f"writes nothing until you {remedy}"
-                )
-            elif objections := registry_schemas(self._session).objections(part):
-                message = f"the new schema of {label(old)} is incompatible with subject {part.subject}: {objections[0]}"
-                raise OperationFailed(message, f"keep the columns compatible, or first {remedy}")
+            if part.format in SCHEMA_FORMATS and part.columns and part != before:
+                self.warnings += check_subject(self._session, new, part, level_remedy(part.subject))
 
     def _check_other_writers(self, old: SqlRelation, topic: Topic, query_id: str) -> None:
         """Raise OperationFailed if the topic is known to have records that the query has not written."""

@@ -4,11 +4,15 @@ schema that cannot be read counts as unknown."""
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
+from shlex import quote
 
 from logctl.admin.contexts.session import Session
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.services.sql.admin.registry_schemas import registry_schemas
-from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
+from logctl.services.sql.admin.definitions.rules import label
+from logctl.services.sql.admin.registry_schemas import level_remedy, registry_schemas
+from logctl.services.sql.model.continuous.plan import FormatOptions, QueryPlan, SqlRelation
+from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.formats.column_types import CLOCK_TYPES, ColumnType
 from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, RecordPart, record_parts
 from logctl.services.sql.model.schema_columns import union_struct
@@ -44,6 +48,39 @@ def refuse_union_structs(relation: SqlRelation, latest_type: TypeLookup) -> None
                 noun, hint = "a oneof", "declare each field of the oneof in place of the STRUCT"
             message = f"the STRUCT {'->'.join(path)} stands for {noun} of the schema, which is not supported"
             raise UsageError(message, hint)
+
+
+def check_subject(session: Session, query: QueryDefinition, part: RecordPart, remedy: str) -> list[str]:
+    """Raise OperationFailed if the part's subject would refuse the query's results. Flink makes its own schemas, so
+    for a query on Flink return a warning instead. `remedy`: what the operator can do about a refusal."""
+    if query.engine == "flink":
+        return [
+            f"subject {part.subject} may need a new schema; if the registry refuses that schema, the query "
+            f"writes nothing until you {remedy}"
+        ]
+    if objections := registry_schemas(session).objections(part):
+        message = f"the new schema of {label(query.sink)} is incompatible with subject {part.subject}: {objections[0]}"
+        raise OperationFailed(message, f"keep the columns compatible, or first {remedy}")
+    return []
+
+
+def check_existing_subjects(
+    session: Session, query: QueryDefinition, latest_type: TypeLookup, *, has_new_topic: bool
+) -> list[str]:
+    """Apply `check_subject` to the subjects that a new query finds. The subject of a new topic describes no record of
+    that topic, so the remedy is to delete the subject."""
+    warnings = []
+    for part in record_parts(query.sink):
+        if part.format not in SCHEMA_FORMATS or not part.columns:
+            continue
+        if latest_type(part._replace(options=FormatOptions())) is None:
+            continue
+        remedy = level_remedy(part.subject)
+        if has_new_topic:
+            remedy = f"delete the subject with `logctl schema delete {quote(part.subject)}`"
+        with suppress(AccessDenied):  # the service has its own login
+            warnings += check_subject(session, query, part, remedy)
+    return warnings
 
 
 def with_input_precision(plan: QueryPlan, latest_type: TypeLookup) -> QueryPlan:
