@@ -44,6 +44,7 @@ PLUGIN = Plugin(
         "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     },
     address=FLINK,
+    consequences={"mirror-failover": ".sql.admin.queries.failover_effects"},
     resources={
         "definition": ".sql.admin.definitions.actions",
         "stream": ".sql.admin.definitions.plans",

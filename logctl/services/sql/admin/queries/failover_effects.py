@@ -6,10 +6,13 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.services.mirror.admin.service_effects import failovers_in
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.local_copies import local_copies
@@ -24,7 +27,13 @@ from logctl.wire.primitives import uuid_text
 _NAMED_QUERIES: Final = 100
 
 
-def query_consequences(
+def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the consequences of each failover in the plan."""
+    for failover in failovers_in(plan, session):
+        yield from _query_consequences(session, *failover)
+
+
+def _query_consequences(
     session: Session, source: Cluster | None, definition: MirrorDefinition, copied: Collection[str]
 ) -> Iterator[Consequence]:
     """Yield what the queries of both clusters need. `source` is None if it is lost. `copied`: the source's names."""
@@ -150,3 +159,6 @@ def _of_target(
                 f"after the failover, pause the query on the target unless it has failed, and {skipping_advice(query)}"
             )
             yield _warning("sql-results-copied", [query], effect, advice)
+
+
+ADDED_CONSEQUENCES: Final = AddedConsequences(failover_consequences)
