@@ -121,8 +121,13 @@ def _word(argument: Any) -> str:
 
 
 COMMANDS = commands()
-TALKING = [one for one in COMMANDS if "--context" in one.options and "--all-clusters" not in one.options]
-"""The commands that connect. Listings of the journal take a context only to select their entries."""
+TALKING = [
+    one
+    for one in COMMANDS
+    if "--context" in one.options and "--all-clusters" not in one.options and one.name != "node status"
+]
+"""The commands that connect. Listings of the journal take a context only to select their entries, and `node status`
+only to find a data folder."""
 
 
 # -- the surroundings --------------------------------------------------------------------------------------------------

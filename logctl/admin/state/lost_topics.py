@@ -34,5 +34,5 @@ def _store_clause(session: Session) -> str:
 def _replacement(session: Session, name: str) -> str:
     """Return the quoted restore command. Only the operator's own store is named, because a journal can be forged."""
     store = session.connection_settings.backup_store
-    words = ["logctl", "backup", "restore", *(("--store", store) if store else ()), "--topic", name, "--replace"]
-    return f"`{command_for(session.target, shell_words.join(words))}`"
+    options = shell_words.join([*(("--store", store) if store else ()), "--topic", name, "--replace"])
+    return f"`{command_for(session.target, f'logctl backup restore {options}')}`"

@@ -63,7 +63,7 @@ def test_a_killed_node_is_started_again_and_the_others_keep_running(folder: Path
     wait_until(lambda: not nodes(folder)[1].is_running, "node 2 to be gone")
     shutil.rmtree(folder / "node-2")
     emptied = run("up", "--detach", "--data", str(folder))
-    assert "node 2 started with an empty log directory: it copies its replicas, and becomes a quorum" in emptied.err
+    assert "node 2 started with an empty log directory: it copies the partitions that have a replica on" in emptied.err
     assert run("down", "--data", str(folder)).code == 0
 
 

@@ -55,7 +55,6 @@ NODE = {
 WORKER = {
     "key.converter": "org.apache.kafka.connect.storage.StringConverter",
     "value.converter": "org.apache.kafka.connect.storage.StringConverter",
-    "consumer.isolation.level": "read_committed",
     "consumer.session.timeout.ms": "6000",
     "offset.flush.interval.ms": "300",
     "offset.storage.partitions": "1",
