@@ -309,7 +309,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "registry compatibility-level|mode": _use("schema settings", "schema compatibility", "schema mode"),
     "sql list|ls": "sql query list",
     "sql describe|apply|pause|resume|restart|terminate": _use("sql query --help"),
-    "service run|start": _use("service connect run", "service registry run", "service flink run", "sql run"),
+    "service run": _use("service connect run", "service registry run", "service flink run", "sql run"),
     "generate shell-completion": "completion",
     "generate": _use("metrics setup", "completion"),
     # Ansible.

@@ -11,7 +11,7 @@ from logctl.common.system.posix_only import require_posix
 POSIX_COMMANDS: Final = (
     "up", "down", "engine install", "engine list", "apache link", "playbook rehearse",
     "node join", "node format", "node secure", "node status", "cluster quorum-recover",
-    "service list", "service logs", "service stop", "connect plugin",
+    "service list", "service logs", "service start", "service restart", "service stop", "connect plugin",
     "connect run", "flink run", "metrics run", "mirror run", "registry run", "sql run",
 )  # fmt: skip
 """Without their parents. A command of which only one form needs POSIX, such as `dash --demo`, checks that itself."""

@@ -3,6 +3,7 @@
     $XDG_STATE_HOME/logctl/services/NAME/    only the user may enter it
       .lock           held by the service's process
       service.json    its description
+      launch.json     its last command: see service_launches.py
       service.log     its log, and service.log.1 before that
     $XDG_STATE_HOME/logctl/services/.clusters/HASH/HASH.json
                       by cluster, the last description of each registry and Connect cluster; it outlives the service
@@ -61,6 +62,8 @@ class LocalService(NamedTuple):
     advice: str | None = None
     metrics_url: str | None = None
     """Of `/metrics`; `/health` and `/ready` are beside it."""
+    has_launch: bool = False
+    """Whether the stored launch is that of this service. Release 0.7.0 and single passes store none."""
 
     @property
     def is_running(self) -> bool:

@@ -33,7 +33,10 @@ EXCUSED = {
         ("node ssh-check", "node exec", "node logs", "node install"),
         "it is about machines: tests/integration/admin/remote",
     ),
-    **dict.fromkeys(("service list", "service logs", "service stop"), OF_THIS_MACHINE + "tests/integration/services"),
+    **dict.fromkeys(
+        ("service list", "service logs", "service start", "service restart", "service stop"),
+        OF_THIS_MACHINE + "tests/integration/services",
+    ),
     **dict.fromkeys(
         [f"service connect {verb}" for verb in ("run", "plugin install", "plugin list", "plugin remove")],
         OF_THIS_MACHINE + "tests/integration/services",

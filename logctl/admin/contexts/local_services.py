@@ -93,15 +93,22 @@ def _state(instances: Sequence[LocalService]) -> str:
 def restart_hint(service: LocalService) -> str:
     """For a service that has died."""
     forget = f"or remove it from `logctl service list` with `logctl service stop {service.name}`"
+    if service.has_launch and service.data is None:
+        return f"start the service with `logctl service start {service.name}`, {forget}"
+    return f"start the service with {manual_start(service)}, {forget}"
+
+
+def manual_start(service: LocalService) -> str:
+    """Return how to start a service without a stored launch, as far as its description tells."""
     if service.data is not None:
-        return f"start the service with `logctl up --data {shell_words.quote(service.data)} --detach`, {forget}"
+        return f"`logctl up --data {shell_words.quote(service.data)} --detach`"
     if (command := service_commands().get(service.kind)) and command.runs_between_clusters:
         line = f"{run_command_of(service.kind)} --name {service.name} --detach"
-        return f"start the service with `{line}` and its previous options, {forget}"
+        return f"`{line}` and its previous options"
     cluster = ("-C", service.context) if service.context else ("-b", service.bootstrap)
     words = [*run_command_of(service.kind).split(), *cluster, "--name", service.name]
     if port := urlsplit(service.url).port:
         words += ["--port", str(port)]
     if service.kind in KINDS and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
         words += [word.format(service.identity) for word in KINDS[service.kind].identity_option]
-    return f"start the service with `{shell_words.join(words)} --detach` and its other previous options, {forget}"
+    return f"`{shell_words.join(words)} --detach` and its other previous options"

@@ -47,9 +47,11 @@ def starting_service(
         yield wait
 
 
-def start_in_background(words: Sequence[str], timeout_s: float, answers: Mapping[str, str]) -> LocalService:
+def start_in_background(
+    words: Sequence[str], timeout_s: float, answers: Mapping[str, str], data: Path | None = None
+) -> LocalService:
     """Start one service, and return it when it is ready. Raises LogctlError."""
-    with starting_service(words, answers) as wait:
+    with starting_service(words, answers, data) as wait:
         return wait(timeout_s)
 
 

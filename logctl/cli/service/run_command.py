@@ -27,6 +27,8 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, LogctlError, UsageError
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
     from logctl.security.secrets import Secret
     from logctl.services.runtime.process import ServiceMain, ServiceSetup
@@ -101,9 +103,10 @@ _FLAGS: Final[Flags] = {
     **CONNECTION_FLAGS,
     "timeout": (_Timeout, "60s"),
     "announce": (Annotated[int | None, typer.Option("--announce", hidden=True)], None),
+    "again": (Annotated[bool, typer.Option("--again", hidden=True)], False),
     "place": (typer.Context, None),
 }
-_NOT_REPEATED: Final = ("detach", "systemd_unit", "timeout", "announce")
+_NOT_REPEATED: Final = ("detach", "systemd_unit", "timeout", "announce", "again")
 
 
 class ServiceCall(NamedTuple):
@@ -250,7 +253,8 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
     return ServiceCall(target, found, ask)
 
 
-def _setup(kind: str, common: dict[str, Any], call: ServiceCall) -> ServiceSetup:
+def _setup(kind: str, common: dict[str, Any], call: ServiceCall, data: str | None = None) -> ServiceSetup:
+    from logctl.cli.service.again import launch_of
     from logctl.services.runtime.process import ServiceSetup
 
     context = call.connection_settings.context
@@ -258,6 +262,9 @@ def _setup(kind: str, common: dict[str, Any], call: ServiceCall) -> ServiceSetup
         kind, call.connection_settings.client, _bootstrap(call), common["name"], log_format=common["log_format"]
     )
     setup = setup._replace(metrics_address=_metrics_address(common), metrics_password=_metrics_password(common))
+    if not common["place"].params.get("once"):
+        launch = launch_of(_words(common, call), is_detached=common["announce"] is not None, data=data)
+        setup = setup._replace(launch=launch)
     return setup._replace(context=context.name, expected_cluster_id=context.cluster_id) if context else setup
 
 
@@ -283,12 +290,28 @@ def _start(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
     if common["detach"]:
         from logctl.cli.service.background import start_in_background
 
-        service = start_in_background(_words(common, call), parse_timeout_s(common["timeout"]), answers)
+        timeout_s = parse_timeout_s(common["timeout"])
+        data = _stop_predecessor(common["name"], timeout_s) if common["again"] else None
+        service = start_in_background(_words(common, call), timeout_s, answers, data)
         note(f"stop the service with `logctl service stop {service.name}`")
     else:
         from logctl.services.runtime.process import run_service
 
         run_service(_setup(kind, common, call), main)
+
+
+def _stop_predecessor(name: str, timeout_s: float) -> Path | None:
+    """Stop the service of this name if it runs. Return the data folder whose `logctl up` has started the service."""
+    from pathlib import Path
+
+    from logctl.cli.service.background import stop_services
+    from logctl.local.service_launches import read_launch
+    from logctl.local.services import find_service
+
+    if (service := find_service(name)) and service.is_running:
+        stop_services([service], timeout_s)
+    launch = read_launch(name)
+    return Path(launch.data) if launch and launch.data else None
 
 
 def _run_detached(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
@@ -303,7 +326,8 @@ def _run_detached(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
     answers = handed["answers"]
     try:
         call, main = prepare(lambda purpose: answers[purpose] if purpose in answers else refuse_to_ask(purpose))
-        run_service(_setup(kind, common, call)._replace(announcer=announcer, data=handed["data"]), main)
+        setup = _setup(kind, common, call, handed["data"])
+        run_service(setup._replace(announcer=announcer, data=handed["data"]), main)
     except LogctlError as error:
         announcer.fail(error)
         raise
@@ -339,6 +363,9 @@ def _words(common: dict[str, Any], call: ServiceCall) -> list[str]:
             words += parameter.opts[-1:] if value else parameter.secondary_opts[-1:]
         else:
             words += [word for item in values for word in (parameter.opts[-1], str(getattr(item, "value", item)))]
+    for name, flag in (("bootstrap", "--bootstrap-server"), ("context", "--context")):
+        if name in common and common[name] is None and (from_variable := getattr(call.target, name)):
+            words += [flag, from_variable]
     if not (call.target.bootstrap or call.target.context):
         context = call.connection_settings.context
         words += ["--context", context.name] if context else ["--bootstrap-server", _bootstrap(call)]

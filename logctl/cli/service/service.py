@@ -1,4 +1,4 @@
-"""logctl service: list, logs, stop. These commands read files of this machine, and need no cluster."""
+"""logctl service: list, logs, start, restart, stop. These commands work with the files of this machine."""
 
 from __future__ import annotations
 
@@ -23,7 +23,16 @@ _POLL_S: Final = 0.2
 def register(app: typer.Typer) -> None:
     """Add `logctl service`."""
     help_text = "Run, list and stop the services of this machine, and read their logs."
-    add_group(app, "service", help_text, list=list_command, logs=logs_command, stop=stop_command)
+    add_group(
+        app,
+        "service",
+        help_text,
+        list=list_command,
+        logs=logs_command,
+        start=start_command,
+        restart=restart_command,
+        stop=stop_command,
+    )
 
 
 class ListedService(TypedDict):
@@ -132,6 +141,45 @@ def logs_command(
             flush()
             time.sleep(_POLL_S)
             write_remote(reader.new_lines(), to_stderr=False)
+
+
+_Service = Annotated[str, typer.Argument(metavar="SERVICE", help="Name of a service that has run on this machine.")]
+_Timeout = Annotated[str, typer.Option(metavar="DURATION", help="How long to wait for the service.")]
+
+
+def start_command(name: _Service, timeout: _Timeout = "60s") -> None:
+    """Start a stopped or dead service in the background, with its previous options, working folder and context.
+
+    Secrets are not stored: set the variables that hold them, and answer prompts again.
+
+    \b
+    Example:
+      logctl service start mirror
+    """
+    parse_timeout_s(timeout)
+    service = services.find_service(name)
+    if service is not None and service.is_running:
+        note(f"service '{name}' is already running ({service.state}); `logctl service restart {name}` restarts it")
+    else:
+        restart_command(name, timeout)
+
+
+def restart_command(name: _Service, timeout: _Timeout = "60s") -> None:
+    """Stop a service, and start it in the background with its previous options, working folder and context.
+
+    The service keeps running if its options are refused, for example because a variable with a secret is not set.
+
+    \b
+    Example:
+      logctl service restart connect
+    """
+    from logctl.cli.service.again import run_again
+
+    parse_timeout_s(timeout)
+    if not services.service_folder(name).exists():
+        raise _unknown(name)
+    if code := run_again(name, services.find_service(name), timeout):
+        raise typer.Exit(code if code > 0 else 1)
 
 
 def stop_command(

@@ -31,6 +31,7 @@ from logctl.common.detached import Announcer
 from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable
 from logctl.common.process_log import ProcessLog
 from logctl.local import services
+from logctl.local.service_launches import StoredLaunch, read_launch, store_launch
 from logctl.local.services import LocalService
 from logctl.security.secrets import Secret
 from logctl.services.runtime.log_file import ServiceLogFile
@@ -45,7 +46,8 @@ _REMIND_S: Final = 60.0
 
 class ServiceSetup(NamedTuple):
     """`name`: None for the first free name. `announcer`: of a service that was started with --detach.
-    `metrics_address`: host and port for `/metrics`, `/health` and `/ready`. `metrics_password`: for `/metrics`."""
+    `metrics_address`: host and port for `/metrics`, `/health` and `/ready`. `metrics_password`: for `/metrics`.
+    `launch`: for `service start`; a start that fails leaves the earlier launch in place."""
 
     kind: str
     new_client: Callable[[], Client]
@@ -58,6 +60,7 @@ class ServiceSetup(NamedTuple):
     announcer: Announcer | None = None
     metrics_address: tuple[str, int] | None = None
     metrics_password: Secret | None = None
+    launch: StoredLaunch | None = None
 
 
 class Problem(NamedTuple):
@@ -88,7 +91,7 @@ class Service:
         self._stop_callbacks: list[Callable[[], object]] = []
         self._description = LocalService(
             name, setup.kind, pid=os.getpid(), bootstrap=setup.bootstrap, context=setup.context, data=setup.data,
-            started_ms=int(time.time() * 1000),
+            started_ms=int(time.time() * 1000), has_launch=setup.launch is not None,
         )  # fmt: skip
         services.publish_service(self._description)
 
@@ -227,6 +230,9 @@ def run_service(setup: ServiceSetup, main: ServiceMain) -> None:
         if announcer is not None:
             announcer.send(kind="name", message=name)
             log.listeners.append(announcer.entry)
+        earlier_launch = read_launch(name)
+        if setup.launch is not None:
+            store_launch(name, setup.launch)
         service = Service(setup, name, log)
         try:
             with _stop_on_signals(service):
@@ -238,6 +244,9 @@ def run_service(setup: ServiceSetup, main: ServiceMain) -> None:
             service.log("failed", f"{error.message}. {error.hint}".strip())
             if not service.was_ready:
                 services.withdraw_service(name)
+                if earlier_launch is not None:
+                    with suppress(OSError):
+                        store_launch(name, earlier_launch)
             raise
         service.log("stop", "Stopped")
         services.withdraw_service(name)

@@ -28,7 +28,7 @@ __all__ = ["cluster", "home"]
 WITHOUT_TRACE = re.compile(
     r"state lint|"
     r"up|down|dash|completion|apache link|metrics setup|(engine|tls|service connect plugin) .*|context (?!test).*"
-    r"|service (list|logs|stop)|node (ssh-check|exec|logs|stop|format|status)|playbook (list|show|lint)"
+    r"|service (list|logs|start|restart|stop)|node (ssh-check|exec|logs|stop|format|status)|playbook (list|show|lint)"
 )
 """The dashboard, and the commands for files, processes and SSH."""
 
