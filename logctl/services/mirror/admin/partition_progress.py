@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
@@ -13,11 +14,13 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.local.services import all_services, service_folder
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, is_reversal, opposite_mirrors
 from logctl.services.mirror.model.instance_status import InstanceStatus
+from logctl.services.mirror.model.names import INSTANCE_FILE
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
@@ -60,7 +63,19 @@ class SourceLogs(NamedTuple):
 
 
 def running_statuses(control: MirrorControl) -> list[InstanceStatus]:
-    return [status for status in control.instances.values() if status.is_running(now_ms())]
+    """Return the recent statuses, without those of instances that have died on this machine."""
+    recent = [status for status in control.instances.values() if status.is_running(now_ms())]
+    dead = _dead_instances() if recent else set()
+    return [status for status in recent if status.instance not in dead]
+
+
+def _dead_instances() -> set[str]:
+    dead = set()
+    for service in all_services():
+        if service.kind == "mirror" and service.state == "died":
+            with suppress(OSError, ValueError):
+                dead.add((service_folder(service.name) / INSTANCE_FILE).read_text(encoding="utf-8"))
+    return dead
 
 
 def known_partitions(mirror: FoundMirror, positions: Positions) -> set[TopicPartition]:

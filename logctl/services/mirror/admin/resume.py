@@ -241,6 +241,10 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     return lines
 
 
+def _is_same_stop(stop: PartitionStop, accepted: PartitionStop) -> bool:
+    return stop_state(stop) == stop_state(accepted) or stop.is_covered_by(accepted)
+
+
 @action("mirror.resume")
 def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
@@ -254,7 +258,7 @@ def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Out
         control = reader.read(deadline)
         is_running = bool(running_statuses(control))
         present = {partition: control.stop_of(partition) for partition in stops}
-        waiting = [one for one, stop in present.items() if stop and stop_state(stop) == stop_state(stops[one])]
+        waiting = [one for one, stop in present.items() if stop and _is_same_stop(stop, stops[one])]
         if not (waiting and is_running) or patience.expired:
             break
         backoff.pause(patience)

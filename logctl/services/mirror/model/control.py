@@ -141,8 +141,7 @@ class MirrorControl:
 
 
 def is_accepted(control: MirrorControl, partition: TopicPartition, stop: PartitionStop) -> bool:
-    accepted = control.acceptances.get(partition)
-    return accepted is not None and (accepted.cause, accepted.resumed) == (stop.cause, stop.resumed)
+    return stop.is_covered_by(control.acceptances.get(partition))
 
 
 class ControlReader:

@@ -109,14 +109,23 @@ def first_positions(
         for (topic, number), end in ends.items()
         if topic_ids.get(topic) == end.source_topic_id
     }
-    if wanted := by_topic(partition for partition, first in firsts.items() if first.source_only.records):
+    if wanted := by_topic(firsts):
         source.refresh(deadline, wanted)
         starts = edges(source, wanted, deadline).first
         for topic in wanted:
             for number, start in enumerate(starts.of(topic)):
-                if (first := firsts.get((topic, number))) and start is not None and start >= first.source_only.end:
-                    firsts[topic, number] = first._replace(source_only=UnmatchedRecords())
+                if (first := firsts.get((topic, number))) and start is not None:
+                    firsts[topic, number] = _after_trim(first, start)
     return firsts
+
+
+def _after_trim(first: CopyPosition, start: int) -> CopyPosition:
+    """Adapt a first position to a source partition that begins at `start`. The offset behind the last copy holds the
+    transaction marker of the reversed mirror, so its deletion loses no record."""
+    if start >= first.source_only.end:
+        first = first._replace(source_only=UnmatchedRecords())
+    follows_copy = first.timestamp_ms >= 0
+    return first._replace(source_offset=start) if follows_copy and start == first.source_offset + 1 else first
 
 
 def records_left_out(partition: TopicPartition, first: CopyPosition) -> PartitionStop | None:

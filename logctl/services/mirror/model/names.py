@@ -11,6 +11,8 @@ from logctl.common.errors import UsageError
 TOPIC_PREFIX: Final = "__mirror."
 GROUP_PREFIX: Final = "logctl-mirror."
 MAX_SLOTS: Final = 16
+INSTANCE_FILE: Final = "instance"
+"""In the folder of a mirror's service: the id of the instance."""
 HEARTBEATS_TOPIC: Final = "heartbeats"
 
 _NAME: Final = r"[a-zA-Z0-9][a-zA-Z0-9._-]{0,99}"

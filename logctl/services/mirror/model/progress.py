@@ -98,3 +98,15 @@ class PartitionStop(NamedTuple):
     problem: str
     advice: str
     resumed: CopyPosition | None = None
+
+    def is_covered_by(self, accepted: PartitionStop | None) -> bool:
+        """Return whether `accepted` is this stop. More foreign records behind the same position make no new stop,
+        because the other producer writes on until the operator ends it, and keeping its records loses nothing."""
+        if accepted is None or accepted.cause is not self.cause:
+            return False
+        if self.cause is StopCause.FOREIGN_RECORDS and self.resumed and accepted.resumed:
+            earlier = accepted.resumed
+            return earlier == self.resumed._replace(
+                target_offset=earlier.target_offset, target_only=earlier.target_only
+            )
+        return accepted.resumed == self.resumed

@@ -454,6 +454,11 @@ class Copier:
         if accepted.cause is StopCause.TARGET_RECREATED:
             part.begin_anew()
             self._check_soon([part])
+        elif accepted.cause is StopCause.FOREIGN_RECORDS:
+            self._run_check([part])  # the other producer may have written on since the last check
+            if part.stop is not None and part.is_accepted(accepted):
+                part.resumed = part.stop.resumed
+                self._change(part)
         else:
             part.resumed = accepted.resumed
             self._change(part)

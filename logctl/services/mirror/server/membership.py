@@ -35,7 +35,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.local.local_nodes import write_private
 from logctl.services.mirror.model.control import ControlWriter, fence_slots
-from logctl.services.mirror.model.names import MAX_SLOTS, mirror_group
+from logctl.services.mirror.model.names import INSTANCE_FILE, MAX_SLOTS, mirror_group
 from logctl.wire import errors
 
 _PROTOCOL_TYPE: Final = "logctl-mirror"
@@ -75,7 +75,7 @@ class SlotAssignment(NamedTuple):
 
 def instance_id(folder: Path, *, is_taken: bool = False) -> str:
     """The id stays with the service's folder, so that a restarted instance replaces its predecessor at once."""
-    path = folder / "instance"
+    path = folder / INSTANCE_FILE
     with suppress(OSError):
         if not is_taken and _INSTANCE_ID.fullmatch(stored := path.read_text(encoding="utf-8", errors="replace")):
             return stored

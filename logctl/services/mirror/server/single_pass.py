@@ -75,7 +75,7 @@ class SinglePass:
                 reached = max(self._ends[partition].end, seen.position.source_offset if seen.position else 0)
                 if reached < self._watermarks[partition]:
                     held[partition] = Range(reached, self._watermarks[partition])
-            elif _is_accepted(seen.stop, acceptances.get(partition)):
+            elif seen.stop.resumed and seen.stop.is_covered_by(acceptances.get(partition)):
                 left.append(0)
             else:
                 stops[partition] = seen.stop
@@ -90,12 +90,6 @@ class SinglePass:
             for status in sorted(members, key=lambda status: status.updated_ms)
             for partition, (end, _, _, stop) in status.partitions.items()
         }
-
-
-def _is_accepted(stop: PartitionStop, accepted: PartitionStop | None) -> bool:
-    if accepted is None or stop.resumed is None:
-        return False
-    return (accepted.cause, accepted.resumed) == (stop.cause, stop.resumed)
 
 
 def _offsets_left(topic: MirroredTopic, held: Range, seen: CopiedProgress) -> int | None:
