@@ -36,16 +36,21 @@ def application_warnings(session: Session, store: BackupStore, steps: Sequence[S
         yield from _query_warnings(session, store, topics)
 
 
-def service_topic_warning(name: str, reason: str) -> str:
-    """Return why a restore leaves out a topic with a service's state."""
-    if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX):
-        return f"topic {name} is left out, because SQL queries start without state after a restore"
-    if name == RULES_TOPIC:
-        return (
+def service_topic_warnings(reasons: Mapping[str, str]) -> Iterator[str]:
+    """Yield at most three warnings about the topics that a restore leaves out, because they hold a service's state."""
+    of_queries = [name for name in reasons if name == STATUS_TOPIC or name.startswith(CHANGELOG_PREFIX)]
+    if of_queries:
+        yield f"left out, because SQL queries start without state after a restore: {join_names(of_queries, 5)}"
+    if RULES_TOPIC in reasons:
+        yield (
             "the team's journal and rules are not restored; on a new cluster, run `logctl audit share --rules FILE`, "
             "and adopt hotfixes in the state files before a job runs"
         )
-    return f"topic {name} is restored only with --topic {name}: {reason}"
+    others = [name for name in reasons if name not in (RULES_TOPIC, *of_queries)]
+    if len(others) == 1:
+        yield f"topic {others[0]} is restored only with --topic {others[0]}: {reasons[others[0]]}"
+    elif others:
+        yield f"restored only with --topic NAME, because they hold the state of services: {', '.join(others)}"
 
 
 def _ends_with_transactions(store: BackupStore, topic: SavedTopic) -> bool:

@@ -39,7 +39,7 @@ class PartialRestore(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         plan, sentences = self.accepted.plan(snapshot), refusal_sentences(self.refused)
         return plan._replace(
-            warnings=(*plan.warnings, *sentences),
+            warnings=(*sentences, *plan.warnings),
             aims={_KIND: list(zip(self.refused, sentences, strict=True))},
             refusal=next(iter(self.refused.values())),
             needs_confirmation=not self.are_named,

@@ -19,7 +19,7 @@ from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.common.errors import AccessDenied, Declined, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.common.patterns import checked_patterns, matching, require_matches
 from logctl.common.times import parse_time_ms
-from logctl.services.backup.admin.application_warnings import application_warnings, service_topic_warning
+from logctl.services.backup.admin.application_warnings import application_warnings, service_topic_warnings
 from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
@@ -112,12 +112,13 @@ class RestoreRequest(NamedTuple):
         """Return the plans and the refusals, by saved topic. Raises the first refusal if no topic is left to write."""
         location, digest, plans = self.store.locate(session), self._digest(session), {}
         refused: dict[str, LogctlError] = {}
+        of_services: dict[str, str] = {}
         for source in sorted(sources, key=lambda source: source["base"]):
             name = source["topic"]
             try:
                 planner = TopicPlanner(session, store, source, self.options, replaces=self.replace)
                 if planner.saved["service"] and name not in self.topics:
-                    warnings.append(service_topic_warning(name, planner.saved["service"]))
+                    of_services[name] = planner.saved["service"]
                 else:
                     plans[name] = planner.plan(location, digest)
             except (Declined, OperationFailed, AccessDenied) as error:
@@ -128,6 +129,7 @@ class RestoreRequest(NamedTuple):
             for sentence in refusal_sentences(refused)[1:]:
                 session.front_end.warn(sentence)
             raise next(iter(refused.values()))
+        warnings += service_topic_warnings(of_services)
         return plans, refused
 
     def _replace_command(self, session: Session) -> ReplaceCommand:
