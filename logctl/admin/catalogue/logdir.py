@@ -37,12 +37,12 @@ def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = N
 
     Unreachable brokers and failed directories are reported, and the other directories are still listed.
     """
-    from logctl.admin.nodes.slow_disks import read_slow_flushes
+    from logctl.admin.nodes.slow_disks import read_disk_states
     from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, _brokers(broker, broker_list))
-    slow = read_slow_flushes(session.cluster, {log_dir.broker for log_dir in found.found}, session.deadline)
-    return LISTED.view([log_dir_row(one, slow) for one in found.found], found.failures, cluster_id=found.cluster_id)
+    disks = read_disk_states(session.cluster, {log_dir.broker for log_dir in found.found}, session.deadline)
+    return LISTED.view([log_dir_row(one, disks) for one in found.found], found.failures, cluster_id=found.cluster_id)
 
 
 @read(DESCRIBED, example="--topic orders --sort -size", watch=Repeat(), fact=RowsFact("replicas", HeldReplica))

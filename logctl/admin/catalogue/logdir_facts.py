@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 from logctl.admin.catalogue.read_registry import SessionFact
 from logctl.admin.listings.units import size_text
-from logctl.admin.nodes.slow_disks import SlowFlushes, read_slow_flushes
+from logctl.admin.nodes.slow_disks import DiskStates, read_disk_states
 from logctl.admin.topics.logdir_listing import ListedLogDir, log_dir_row
 from logctl.common.errors import Unreachable
 
@@ -24,13 +24,13 @@ class LogDirFacts(ListedLogDir):
     largest_topics: Annotated[str, "the five largest of these topics with their sizes, as one line"]
 
 
-def _facts_of(log_dir: BrokerLogDir, slow_flushes: SlowFlushes) -> LogDirFacts:
+def _facts_of(log_dir: BrokerLogDir, disks: DiskStates) -> LogDirFacts:
     sizes = Counter[str]()
     for replica in log_dir.replicas:
         sizes[replica.topic] += replica.size_bytes
     largest = ", ".join(f"{topic} ({size_text(size)})" for topic, size in sizes.most_common(_LARGEST_NAMED) if size)
     return {
-        **log_dir_row(log_dir, slow_flushes),
+        **log_dir_row(log_dir, disks),
         "disk_used": log_dir.used_share,
         "topics": dict(sizes),
         "largest_topics": largest or "none",
@@ -45,8 +45,8 @@ def _log_dir_facts(session: Session) -> list[LogDirFacts]:
     described = describe_log_dirs(session.cluster, session.deadline, running)
     for failure in described.failures.values():
         raise Unreachable(failure.message, failure.hint)  # no condition is judged on a part of the rows
-    slow_flushes = read_slow_flushes(session.cluster, running, session.deadline)
-    return [_facts_of(log_dir, slow_flushes) for log_dir in described.found]
+    disks = read_disk_states(session.cluster, running, session.deadline)
+    return [_facts_of(log_dir, disks) for log_dir in described.found]
 
 
 LOG_DIRS_FACT = SessionFact("log_dirs", LogDirFacts, _log_dir_facts)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from logctl.client.deadline import Deadline
@@ -22,11 +22,20 @@ def slow_flushes_of(responses: Mapping[int, DescribeDamageResponse]) -> SlowFlus
     }
 
 
-def read_slow_flushes(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> SlowFlushes:
+class DiskStates(NamedTuple):
+    """What logctl's brokers report of their log directories. `full`: by broker and path, those that refuse records."""
+
+    slow_flushes: SlowFlushes
+    full: frozenset[tuple[int, str]] = frozenset()
+
+
+def read_disk_states(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> DiskStates:
     """Ask these brokers, which have just answered another request."""
     if not cluster.offers("DescribeDamage"):
-        return {}
+        return DiskStates({})
     from logctl.client.admin.storage import describe_damage
 
     addresses = {broker: cluster.address(broker) for broker in brokers}
-    return slow_flushes_of(describe_damage(cluster, addresses, deadline).answers)
+    answers = describe_damage(cluster, addresses, deadline).answers
+    full = ((broker, one.log_dir) for broker, answer in answers.items() for one in answer.log_dirs if one.is_full)
+    return DiskStates(slow_flushes_of(answers), frozenset(full))

@@ -9,6 +9,7 @@ from logctl.admin.listings.columns import USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
+    from logctl.admin.nodes.slow_disks import DiskStates
     from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 
@@ -25,6 +26,7 @@ class ListedLogDir(TypedDict):
     cordoned: Annotated[bool, "whether the log directory is closed to new replicas"]
     error: Annotated[str, "Kafka's error name if the log directory is offline; otherwise empty"]
     slow_flush_ms: Annotated[int | None, "flush time if a logctl broker reports the disk as slow; otherwise null"]
+    full: Annotated[bool, "whether a logctl broker reports that the log directory refuses records for lack of space"]
 
 
 class HeldReplica(TypedDict):
@@ -42,7 +44,7 @@ class HeldReplica(TypedDict):
 
 
 def _state(log_dir: Mapping[str, Any]) -> str:
-    states = ["cordoned"] if log_dir["cordoned"] else []
+    states = [state for state in ("full", "cordoned") if log_dir.get(state)]
     if flush_ms := log_dir.get("slow_flush_ms"):  # a recording of an earlier release lacks the field
         states.append(f"slow: {flush_ms / 1000:.1f} s per flush")
     return log_dir["error"] or ", ".join(states) or "ok"
@@ -85,7 +87,7 @@ def place(held: tuple[BrokerLogDir, LogDirReplica]) -> tuple[int, str, int, bool
     return log_dir.broker, replica.topic, replica.partition, replica.is_future
 
 
-def log_dir_row(log_dir: BrokerLogDir, slow_flushes: Mapping[tuple[int, str], int]) -> ListedLogDir:
+def log_dir_row(log_dir: BrokerLogDir, disks: DiskStates) -> ListedLogDir:
     well = log_dir.failure is None
     return {
         "name": f"{log_dir.broker}:{log_dir.path}",
@@ -97,7 +99,8 @@ def log_dir_row(log_dir: BrokerLogDir, slow_flushes: Mapping[tuple[int, str], in
         "replicas": len(log_dir.replicas) if well else None,
         "cordoned": log_dir.cordoned,
         "error": "" if log_dir.failure is None else log_dir.failure.kafka_name,
-        "slow_flush_ms": slow_flushes.get((log_dir.broker, log_dir.path)),
+        "slow_flush_ms": disks.slow_flushes.get((log_dir.broker, log_dir.path)),
+        "full": (log_dir.broker, log_dir.path) in disks.full,
     }
 
 

@@ -45,11 +45,13 @@ class LogDirs(ReadView):
         return fields and fields._replace(title=f"Log directory of broker {item['broker']}")
 
     def faulty(self, item: Item) -> bool:
-        return bool(item["error"] or item.get("slow_flush_ms"))
+        return bool(item["error"] or item.get("full") or item.get("slow_flush_ms"))
 
 
 def _style(item: Item) -> str:
-    return ALERT if item["error"] else WARNING if item["cordoned"] or item.get("slow_flush_ms") else ""
+    if item["error"] or item.get("full"):
+        return ALERT
+    return WARNING if item["cordoned"] or item.get("slow_flush_ms") else ""
 
 
 VIEW = LogDirs
