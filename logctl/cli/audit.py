@@ -279,9 +279,19 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
       logctl audit undo last --dry-run
     """
     from logctl.admin.runner import plan_undo
+    from logctl.cli.shell.journal_selection import refuse_loss_elsewhere
 
     wanted = required(plan_id, UNNAMED)
-    return _carry_out(call, plan_undo, _candidates(call, wanted, for_undo=True).to_undo(wanted), wanted)
+    candidates = _candidates(call, wanted, for_undo=True)
+    chosen = candidates.to_undo(wanted)
+
+    def plan(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
+        run = plan_undo(session, record, origin)
+        if wanted == "last" and not call.flags.dry_run:
+            refuse_loss_elsewhere(run, chosen, candidates.records, call.target)
+        return run
+
+    return _carry_out(call, plan, chosen, wanted)
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------

@@ -10,6 +10,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 import typer
 
@@ -28,8 +29,22 @@ from logctl.admin.journal.reading import (
 from logctl.admin.journal.recorded_clusters import Record, context_names, records_of
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import (
+    AccessDenied,
+    DeadlineExceeded,
+    Declined,
+    LogctlError,
+    OperationFailed,
+    Unreachable,
+    UsageError,
+)
+from logctl.common.system import shell_words
 
+if TYPE_CHECKING:
+    from logctl.admin.journal.history import JournalledPlan
+    from logctl.admin.runner import ChangeRun
+
+_LOSSES = ("topic-deleted", "records-deleted")
 _LOOKUP_TIMEOUT = f"{SHARED_TIMEOUT_S:g}s"
 
 
@@ -112,11 +127,7 @@ def records_to_search(
             return selected
         raise UsageError(f"the audit journal has no such entry for {name}", "see `logctl audit list --all-clusters`")
     newest, current = records[-1], load().current
-    if (
-        current
-        and newest.context != current
-        and newest not in records_of(records, ClusterTarget(context=current), lambda: None)
-    ):
+    if current and _is_of_other_cluster(newest, records, current):
         other = newest.context or context_names(records).get(newest.cluster_id or "")
         message = f"the newest entry is for {other or newest.bootstrap}, but the current context is {current}"
         if sys.stdin.isatty() and not is_confirmed:
@@ -124,6 +135,38 @@ def records_to_search(
             raise UsageError(message, f"say which cluster's last you mean: add -C {current} or {option}")
         output.warn(message)
     return tuple(records)
+
+
+def _is_of_other_cluster(record: Record, records: Sequence[Record], context: str) -> bool:
+    if record.context == context:
+        return False
+    return record not in records_of(records, ClusterTarget(context=context), lambda: None)
+
+
+def refuse_loss_elsewhere(
+    undo: ChangeRun, last: JournalledPlan, records: Sequence[JournalledPlan], target: ClusterTarget
+) -> None:
+    """Raise Declined if the undo of 'last' deletes records of a cluster that neither the target nor the current context
+    selects. A topic counts as losing records unless its estimate is 0 records."""
+    from logctl.admin.effects.estimates import consequences_of
+
+    topics = undo.plan.topics_losing_records
+    if not topics or target.bootstrap or target.context:
+        return
+    current = load().current
+    if not (current and _is_of_other_cluster(last, records, current)):
+        return
+    estimates = (one for one in consequences_of(undo.plan, undo.session) if one.kind in _LOSSES)
+    counts = [(one.fields.get("topic"), one.fields.get("records")) for one in estimates]
+    losing = [topic for topic in sorted(topics) if {count for name, count in counts if name == topic} != {0}]
+    if losing:
+        other = last.context or context_names(records).get(last.cluster_id or "") or last.bootstrap
+        raise Declined(
+            f"nothing was undone: the undo would delete records of {', '.join(losing)} on {other}, but the current "
+            f"context is {current}",
+            f"for the last change of {current}, run `logctl audit undo last -C {shell_words.quote(current)}`; for the "
+            f"change of {other}, run `logctl audit undo {last.plan_id}`",
+        )
 
 
 def _selected(records: Sequence[Record], target: ClusterTarget) -> tuple[Record, ...]:
