@@ -1,6 +1,6 @@
 """Tells a copy of a data folder from its original, and gives the copy a cluster id of its own.
 
-    DATA/location.json    the path at which the folder's nodes were last started, and a copy's former cluster id
+    DATA/location.json    the path and the cluster id of the folder's last start, and a copy's former cluster id
 
 A folder is a copy if it was last started at another path, and a folder that stands at its own path has the same cluster
 id. So a moved folder keeps its id, and so does a backup that is restored in the place of its original. A folder of an
@@ -88,9 +88,21 @@ def ports_of_copies(cluster_id: str | None, addresses: Iterable[tuple[str, int]]
 
 
 def note_location(folder: Path) -> None:
-    """Store the folder's path in the folder. Raises OperationFailed."""
-    if _last_location(folder) != folder.resolve():
+    """Store the folder's path and cluster id in the folder. Raises OperationFailed."""
+    if _last_location(folder) != folder.resolve() or last_cluster_id(folder) != _id_to_note(folder):
         _save_location(folder, _former_id(folder))
+
+
+def last_cluster_id(folder: Path) -> str:
+    """Return the id of the cluster whose log directories the folder held at its last start, or an empty text."""
+    return str(read_document(folder / _LOCATION).get("cluster_id", ""))
+
+
+def _id_to_note(folder: Path) -> str:
+    """Return the folder's cluster id, or without log directories its last id. No lock is probed: a node in the
+    foreground calls this function, and would release its own lock."""
+    has_log_dirs = any(folder.glob("node-*/meta.properties"))
+    return cluster_id_of(folder) if has_log_dirs else last_cluster_id(folder)
 
 
 def _former_id(folder: Path) -> str:
@@ -98,7 +110,7 @@ def _former_id(folder: Path) -> str:
 
 
 def _save_location(folder: Path, former_id: str) -> None:
-    document = {"path": str(folder.resolve()), "former_cluster_id": former_id}
+    document = {"path": str(folder.resolve()), "cluster_id": _id_to_note(folder), "former_cluster_id": former_id}
     try:
         write_with_reserve(folder / _LOCATION, json.dumps(document) + "\n")
     except OSError as error:

@@ -100,6 +100,8 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
             for wave in plan.waves:
                 bring_up(wave, plan.chosen.log_format, timeout_s, pipe, reporter)
                 starts += wave
+        with suppress(OperationFailed):  # a new folder has its cluster id only now
+            folder_copies.note_location(folder)
         on_ready(plan.ready._replace(addresses=plan.ready.addresses or starts[0].node.addresses))
         if not plan.detach:
             stay(starts, reporter)

@@ -79,17 +79,31 @@ TERMINAL: Final = Terminal()
 
 def confirm_losses(warnings: list[str], *, yes: bool) -> None:
     """Warn of the records that a start deletes, and ask on a terminal. Scripts start unasked. Raises Declined."""
+    refusal = Declined(
+        "no node was started: the deletion of records was not confirmed",
+        "start without the changed setting, or give -y",
+    )
+    _confirm_start(warnings, "Start although records are deleted", refusal, yes=yes)
+
+
+def confirm_empty_start(warnings: list[str], *, yes: bool) -> None:
+    """Warn that a folder's cluster is missing, and ask on a terminal. Scripts start unasked. Raises Declined."""
+    refusal = Declined(
+        "no node was started: the start of an empty cluster was not confirmed",
+        "put the log directories back, or give -y",
+    )
+    _confirm_start(warnings, "Start an empty cluster", refusal, yes=yes)
+
+
+def _confirm_start(warnings: list[str], question: str, refusal: Declined, *, yes: bool) -> None:
     if not warnings:
         return
     from logctl.cli.shell.confirm import agreed, can_ask
 
     for warning in warnings:
         TERMINAL.warn(warning)
-    if not yes and can_ask() and not agreed("Start although records are deleted"):
-        raise Declined(
-            "no node was started: the deletion of records was not confirmed",
-            "start without the changed setting, or give -y",
-        )
+    if not yes and can_ask() and not agreed(question):
+        raise refusal
 
 
 def carry_out_change(session: Session, operation: Operation, command: str = "logctl up") -> None:

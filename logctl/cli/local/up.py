@@ -11,12 +11,13 @@ import typer
 from logctl.admin.nodes.start_warnings import factor_warnings, folder_losses
 from logctl.cli.local.folder_services import stop_services_of, up_with_services
 from logctl.cli.local.foreground import run_ephemeral
-from logctl.cli.local.terminal import TERMINAL, confirm_losses
+from logctl.cli.local.terminal import TERMINAL, confirm_empty_start, confirm_losses
 from logctl.cli.shell.output import warn
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, UsageError
-from logctl.local import lifecycle, local_nodes
+from logctl.local import known_folders, lifecycle, local_nodes
 from logctl.local.metrics_ports import with_metrics
+from logctl.local.missing_cluster import missing_cluster_warnings
 from logctl.local.start_flags import StartFlags, given_settings
 from logctl.local.start_options import load
 from logctl.local.tier_store import prepare_store, with_store
@@ -42,8 +43,8 @@ Unset = Annotated[
 Port = Annotated[
     int | None,
     typer.Option(
-        help="Loopback port of the first node (9092 for a new data folder); other nodes use the next ports. "
-        "0 picks free ports.",
+        help="Loopback port of the first node (9092 for a new data folder); several nodes use the next ports, and "
+        "also listen 10,000 above. The higher ports are for traffic between the nodes. 0 picks free ports.",
         min=0, max=65535, show_default=False,
     ),
 ]  # fmt: skip
@@ -184,7 +185,7 @@ def up(
     tier: Tier = None,
     change_tier: ChangeTier = False,
     metrics_port: MetricsPort = None,
-    yes: Annotated[bool, typer.Option("-y", "--yes", help="Accept lower retention and new replicas.")] = False,
+    yes: Annotated[bool, typer.Option("-y", "--yes", help="Accept lost records and new replicas.")] = False,
 ) -> None:
     """Run a local broker node in the foreground, on 127.0.0.1; the first start formats its log directory.
 
@@ -215,6 +216,7 @@ def up(
     if settings and not insecure:
         _confirm_open_listeners(folder, settings)
     if folder is not None:
+        confirm_empty_start(missing_cluster_warnings(folder.absolute()), yes=yes)
         confirm_losses(folder_losses(folder.absolute(), flags), yes=yes)
     flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)
     if folder is None:
@@ -299,5 +301,15 @@ def down(
     """
     wait_s = parse_timeout_s(timeout)
     folder = _normalised(data or local_nodes.data_home()).absolute()
+    is_idle_default = data is None and not local_nodes.running_in(folder)
     stop_services_of(folder, wait_s)
     lifecycle.stop(folder, wait_s, TERMINAL)
+    if is_idle_default:
+        _name_running_folders()
+
+
+def _name_running_folders() -> None:
+    """Print each known data folder that has running nodes, with the command that stops those nodes."""
+    for folder in known_folders.candidates():
+        if any(node.is_running for node in known_folders.nodes_of(folder)):
+            TERMINAL.note(f"nodes are running in {folder}; stop them with `logctl down{local_nodes.data_flag(folder)}`")

@@ -232,7 +232,8 @@ def stop(
     default data folder has a node with that id and neither -b nor -C is given.
 
     Local nodes stop at once, without a preview or checks. They are looked up in the folder given with --data, in the
-    data folder of the cluster named with -b or -C, or else in the default data folder.
+    data folder of the cluster named with -b or -C, or else in the default data folder and then in the folder of the
+    current context.
 
     \b
     Examples:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from logctl.admin.changes.registry import find
 from logctl.cli.local.terminal import TERMINAL
@@ -15,6 +16,10 @@ from logctl.common.errors import Declined, UsageError
 from logctl.common.system.posix_only import require_posix
 from logctl.common.unused_options import warn_of_unused
 from logctl.local import lifecycle, local_nodes
+from logctl.local.lost_nodes import lost_nodes
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.contexts import Context
 
 
 def stop_nodes(options: StartingOptions, nodes: Sequence[str], data: Path | None, *, blocking: bool) -> int | None:
@@ -29,9 +34,33 @@ def stop_nodes(options: StartingOptions, nodes: Sequence[str], data: Path | None
     node_ids = [] if has_names else list(map(int, nodes))
     names_cluster = not options.typed.isdisjoint(CLUSTER_FLAGS)
     if node_ids and not names_cluster and (data or not _are_machines(options, node_ids)):
-        _stop_local(options, (data or local_nodes.data_home()).absolute(), node_ids)
+        _stop_local(options, data.absolute() if data else _unnamed_folder(options, node_ids), node_ids)
         return None
     return _stop_in_cluster(options, nodes, node_ids, data, blocking)
+
+
+def _unnamed_folder(options: StartingOptions, node_ids: Sequence[int]) -> Path:
+    """Return the default data folder, or that of the context in use if the default folder has none of the nodes.
+    Raises Declined for a context with a guard."""
+    from logctl.admin.contexts.contexts import load
+    from logctl.cli.node.local_logs import folder_of_current_context
+
+    default = local_nodes.data_home().absolute()
+    is_in_default = default_folder(node_ids) or any(node.node_id in node_ids for node in lost_nodes(default, ""))
+    if is_in_default or (folder := folder_of_current_context()) is None:
+        return default
+    contexts = load()
+    if name := options.common.target.context or contexts.current:
+        _refuse_guarded(contexts.named(name), folder)
+    return folder
+
+
+def _refuse_guarded(context: Context | None, folder: Path) -> None:
+    if context is not None and context.guard != "none":
+        raise Declined(
+            f"context {context.name} has the guard {context.guard}, but local nodes stop without a confirmation",
+            f"name the data folder in place of the context: --data {folder}",
+        )
 
 
 def _are_machines(options: StartingOptions, node_ids: Sequence[int]) -> bool:
@@ -60,11 +89,7 @@ def _stop_in_cluster(
             return change(session, find("node", "stop").operation({"nodes": nodes, "blocking": blocking}), flags)
         here = local_nodes_of(session, str(data) if data else None, node_ids)
     folders = {node_id: Path(here[node_id].log_dir).parent for node_id in node_ids}
-    if context is not None and context.guard != "none":
-        raise Declined(
-            f"context {context.name} has the guard {context.guard}, but local nodes stop without a confirmation",
-            f"name the data folder in place of the context: --data {folders[node_ids[0]]}",
-        )
+    _refuse_guarded(context, folders[node_ids[0]])
     for folder in dict.fromkeys(folders.values()):
         _stop_local(options, folder, [node_id for node_id in folders if folders[node_id] == folder])
     return None

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.ports import refuse_taken
 from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
 from logctl.engine.config.settings import Settings
-from logctl.local import local_nodes
+from logctl.local import folder_copies, local_nodes
 from logctl.local.bundled.process import local_entries, run_node
 from logctl.local.bundled.settings import check_log_dirs, with_client_listener
 from logctl.local.reporter import Reporter
@@ -60,6 +61,8 @@ def plan_single(folder: Path, flags: StartFlags, reporter: Reporter) -> StartPla
     def run_in_foreground(on_ready: OnReady) -> None:
         def ready(addresses: list[str]) -> None:
             store_port(addresses)
+            with suppress(OperationFailed):  # a new folder has its cluster id only now
+                folder_copies.note_location(folder)
             if is_secured:  # otherwise the node's log has all that a client needs
                 on_ready(ReadyNodes(addresses))
 

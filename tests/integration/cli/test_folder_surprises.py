@@ -1,0 +1,84 @@
+"""Commands that meet another cluster or data folder than the operator means."""
+
+import json
+import shutil
+
+import pytest
+from support.clusters.node import running_node
+from support.command_runner import run_command
+from support.fixtures.cli import run
+from support.ports import free_port
+
+from logctl.cli.local.terminal import confirm_empty_start
+from logctl.cli.shell import confirm
+from logctl.common.errors import Declined
+from logctl.local import folder_copies, lifecycle, local_nodes
+from logctl.local.missing_cluster import missing_cluster_warnings
+from logctl.local.reporter import Reporter
+
+
+@pytest.fixture(autouse=True)
+def own_homes(tmp_path, monkeypatch):
+    for kind in ("config", "state", "data"):
+        monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
+
+
+@pytest.fixture
+def folder(tmp_path):
+    yield tmp_path / "C"
+    lifecycle.stop(tmp_path / "C", 30, Reporter())
+
+
+def logctl(line, code=0):
+    result = run_command(*line.split())
+    assert result.code == code, result.err
+    return result
+
+
+def test_undo_of_last_deletes_no_records_of_another_cluster(bootstrap, tmp_path):
+    (tmp_path / "records").write_text("one\ntwo\n")
+    with running_node(tmp_path / "node") as other:
+        logctl(f"context add east -b {bootstrap}")
+        logctl("context use east")
+        logctl(f"topic create empty -b {other.address}")
+        assert "deleted topic empty" in logctl("audit undo last -y").err
+        change = logctl(f"topic create filled -b {other.address} -o json").json["id"]
+        logctl(f"record produce filled -b {other.address} --file {tmp_path / 'records'}")
+        refusal = " ".join(logctl("audit undo last -y", 5).err.split())
+        assert "`logctl audit undo last -C east`" in refusal
+        assert f"`logctl audit undo {change}`" in refusal
+        assert "deleted topic filled" in logctl(f"audit undo {change} -y").err
+
+
+def test_a_start_names_the_cluster_whose_directory_is_gone(folder):
+    up = ("up", "--data", str(folder), "--port", str(free_port()), "--detach")
+    assert "held the cluster" not in run(*up).err
+    former_id = folder_copies.cluster_id_of(folder)
+    logctl(f"down --data {folder}")
+    assert missing_cluster_warnings(folder) == []
+    shutil.rmtree(folder / "node-1")
+    (folder / "node-1.log").unlink()
+    started = run(*up)
+    assert (started.code, f"held the cluster {former_id}" in started.err) == (0, True)
+
+
+def test_the_log_names_the_missing_cluster_of_an_earlier_release(tmp_path, monkeypatch):
+    (tmp_path / "node-1.log").write_text(json.dumps({"message": "Node 1 of cluster abc is starting as process 7"}))
+    warnings = missing_cluster_warnings(tmp_path)
+    assert "held the cluster abc" in warnings[0]
+    monkeypatch.setattr(confirm, "can_ask", lambda: True)
+    monkeypatch.setattr(confirm, "agreed", lambda question: False)
+    confirm_empty_start(warnings, yes=True)
+    with pytest.raises(Declined):
+        confirm_empty_start(warnings, yes=False)
+
+
+def test_node_stop_finds_the_folder_of_the_context_and_down_only_names_it(folder):
+    port = free_port()
+    logctl(f"up --data {folder} --port {port} --detach")
+    logctl(f"context add here -b 127.0.0.1:{port}")
+    logctl("context use here")
+    assert f"`logctl down --data {folder}`" in logctl("down").err
+    assert local_nodes.running_in(folder)
+    logctl("node stop 1")
+    assert not local_nodes.running_in(folder)
