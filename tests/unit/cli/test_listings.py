@@ -72,7 +72,7 @@ OF_PLANNED_MOVES = {
 }  # fmt: skip
 """The rows of a plan are its brokers; a cell with every move would be too long for readers of CSV. The figures
 and notes of the bars are in JSON."""
-OF_ACCOUNTS = {".account", ".undecided"}
+OF_ACCOUNTS = {".access_left_behind", ".account", ".undecided"}
 """`mirror account` has a row for each item."""
 OF_CLIENTS = {".traffic", ".quotas"}
 """--topic has the traffic of one topic, and `quota explain` the quotas of one client."""
