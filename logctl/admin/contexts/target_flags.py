@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.system import shell_words
@@ -20,3 +22,8 @@ def command_for(target: ClusterTarget, command: str) -> str:
     flags = [word for flag, value in given if value for word in (flag, value)]
     end = words.index("--") if "--" in words else len(words)
     return shell_words.join([*words[:end], *flags, *words[end:]]) if flags else command
+
+
+def with_commands_for(target: ClusterTarget, text: str) -> str:
+    """Return the text with the target's flags in each logctl command that stands between backticks."""
+    return re.sub(r"`(logctl [^`]+)`", lambda found: f"`{command_for(target, found[1])}`", text)

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from logctl.admin.changes.operation import Step
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.names import RULES_TOPIC
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
@@ -14,7 +15,7 @@ from logctl.services.backup.model.points import SavedTopic, extents_of
 from logctl.services.backup.model.selection import select_topic
 from logctl.services.backup.model.store import BackupStore
 from logctl.services.sql.admin.definitions.store import read_definitions
-from logctl.services.sql.admin.queries.recomputing import recomputing_steps
+from logctl.services.sql.admin.queries.recomputing import RECOMPUTING_COSTS, recomputing_steps
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC
 from logctl.wire.primitives import uuid_text
@@ -75,12 +76,12 @@ def _query_warnings(session: Session, store: BackupStore, topics: Mapping[str, S
         }
         changed |= {name for query in queries for name, known in query.topic_ids.items() if ids.get(name) != known}
     if failing := [query for query in queries if any(topic in changed for _, topic in query.topic_rights)]:
-        commands = ", ".join(recomputing_steps(failing, queries))
+        commands = with_commands_for(session.target, ", ".join(recomputing_steps(failing, queries)))
         yield (
             f"these SQL queries will fail, because a query cannot continue on a restored topic: "
-            f"{', '.join(query.id for query in failing)}. To compute their results again without doubling any, run "
-            f"after the restore: {commands}. The trim also deletes rows of other producers, and results whose input "
-            "has expired; to keep those and skip the unread records, only restart these queries, with --from latest"
+            f"{', '.join(query.id for query in failing)}. To replace their results, run after the restore: "
+            f"{commands}. {RECOMPUTING_COSTS}; "
+            "to keep those and skip the unread records, only restart these queries, with --from latest"
         )
 
 

@@ -122,7 +122,9 @@ def test_the_account_advises_copying_only_the_definitions(pair: ClusterPair) -> 
 def test_without_the_source_the_advice_computes_each_result_once(pair: ClusterPair, tmp_path: Path) -> None:
     pair.run_once(*CARRIED)
     text = fail_over(pair.target, "--source-lost")
+    assert "get all results again" in text
     for command in dict.fromkeys(re.findall("`logctl ((?:sql query pause|topic trim|sql query restart) .*?)`", text)):
+        assert command.endswith(f"-b {pair.target.address}")
         pair.target.logctl(*shlex.split(command), "-y")
     sell(pair.target, range(5, 7))
     with SqlServiceProcess(tmp_path / "sql-target", pair.target.address):

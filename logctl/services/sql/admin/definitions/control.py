@@ -231,7 +231,8 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     sink = label(query.sink)
     if start == "earliest":
         is_stream = query.sink.kind == "STREAM"
-        effect = "will hold duplicate results" if is_stream else "keeps its old rows for keys that get no new result"
+        doubled = "will hold duplicate results unless it was emptied, and its readers get all results again"
+        effect = doubled if is_stream else "keeps its old rows for keys that get no new result"
         return (
             "the restarted query computes its results again from the records still in its input topics; "
             f"{sink} {effect}"

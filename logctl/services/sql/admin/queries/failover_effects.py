@@ -9,6 +9,7 @@ from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import with_commands_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
@@ -18,7 +19,7 @@ from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.queries.positions import query_positions
-from logctl.services.sql.admin.queries.recomputing import recomputing_steps
+from logctl.services.sql.admin.queries.recomputing import RECOMPUTING_COSTS, recomputing_steps
 from logctl.services.sql.admin.queries.writer_checks import upstream_queries
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.mirrored import competing_mirror, restart_command, skipping_advice
@@ -30,7 +31,8 @@ _NAMED_QUERIES: Final = 100
 def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the consequences of each failover in the plan."""
     for failover in failovers_in(plan, session):
-        yield from _query_consequences(session, *failover)
+        for consequence in _query_consequences(session, *failover):
+            yield consequence._replace(advice=with_commands_for(session.target, consequence.advice))
 
 
 def _query_consequences(
@@ -110,9 +112,8 @@ def _of_carried(
     if is_source_lost:
         effect = "inputs, results and offsets were copied up to different points, so no query can continue exactly"
         advice = (
-            f"to compute the results again without doubling any, run on the target after the failover: "
-            f"{', '.join(recomputing_steps(queries, all_queries))}. The trim also deletes rows of other producers, and "
-            "results whose input has expired"
+            f"to replace the results, run on the target after the failover: "
+            f"{', '.join(recomputing_steps(queries, all_queries))}. {RECOMPUTING_COSTS}"
         )
         yield _warning("sql-inconsistent-results", queries, effect, advice)
         return

@@ -1,10 +1,17 @@
-"""The commands with which an operator computes the results of queries again, without doubling any."""
+"""The commands with which an operator computes the results of queries again, without doubling any in their topics."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from logctl.services.sql.model.definitions import QueryDefinition
+
+RECOMPUTING_COSTS: Final = (
+    "Sink connectors and other groups that read the result topics then get all results again, so empty their "
+    "destinations first; a mirror's target keeps the old results too, until you trim it. The trim also deletes rows "
+    "of other producers, and results whose input has expired"
+)
 
 
 def recomputing_steps(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:
