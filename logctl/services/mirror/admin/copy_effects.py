@@ -1,0 +1,126 @@
+"""How the copies differ from their source topics at a failover: a mirror carries neither a trim nor tiering."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import chain
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, Severity, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import with_commands_for
+from logctl.admin.listings.wording import counted, join_names
+from logctl.client.admin.configs import TopicSettings, topic_settings
+from logctl.client.admin.partition_offsets import spots_at
+from logctl.client.deadline import now_ms
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.services.mirror.admin.partition_progress import read_bounds
+from logctl.services.mirror.admin.service_effects import failovers_in
+from logctl.services.mirror.model.control import read_control
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.source_starts import SourceStarts
+from logctl.services.mirror.model.topic_records import stored_topics
+from logctl.services.mirror.model.topic_settings import RETENTION_BYTES, RETENTION_MS, expires_by_time
+from logctl.tier.names import TOPIC_SWITCH
+
+_LOCAL_LIMITS: Final = (
+    ("local.retention.ms", "--local-retention", "ms"),
+    ("local.retention.bytes", "--local-size", ""),
+)
+
+_SourceSettings = Mapping[str, Mapping[str, str]]
+
+
+def failover_consequences(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the copies that are not tiered or not trimmed like their source topics. Both checks need the source."""
+    for source, definition, copied in failovers_in(plan, session):
+        if source is None:
+            continue
+        session.deadline.renew()
+        try:
+            found = topic_settings(source, sorted(copied), session.deadline)
+            settings = {topic: entry.values for topic, entry in found.items() if isinstance(entry, TopicSettings)}
+            if unread := sorted(found.keys() - settings.keys()):
+                yield unknown(f"cannot check whether the source has tiered or trimmed {join_names(unread)}")
+            for entry in chain(
+                _untiered(session, definition, settings), _untrimmed(session, source, definition, settings)
+            ):
+                yield entry._replace(advice=with_commands_for(session.target, entry.advice))
+        except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
+            yield unknown(f"cannot check whether the source has tiered or trimmed the topics: {error.message}")
+
+
+def _untiered(session: Session, definition: MirrorDefinition, settings: _SourceSettings) -> Iterator[Consequence]:
+    """Yield one warning, with a command for each combination of local limits."""
+    tiered = {
+        definition.target_topic(topic): values
+        for topic, values in settings.items()
+        if values.get(TOPIC_SWITCH) == "true"
+    }
+    by_options: dict[str, list[str]] = {}
+    for copy, present in sorted(topic_settings(session.cluster, tiered, session.deadline).items()):
+        if not isinstance(present, TopicSettings) or present.values.get(TOPIC_SWITCH) != "true":
+            limits = ((option, int(tiered[copy].get(name, "-2")), unit) for name, option, unit in _LOCAL_LIMITS)
+            options = "".join(f" {option} {value}{unit}" for option, value, unit in limits if value > 0)
+            by_options.setdefault(options, []).append(copy)
+    if copies := sorted(chain.from_iterable(by_options.values())):
+        commands = (f"`logctl tier enable {' '.join(names)}{options}`" for options, names in by_options.items())
+        message = (
+            f"the source tiers {join_names(copies, 10)}, but the target does not, so all records stay on the "
+            "target's disks"
+        )
+        advice = f"after the failover, when the target's brokers have a remote store, run {', '.join(commands)}"
+        yield warning("copies-not-tiered", message, advice, topics=copies)
+
+
+def _untrimmed(
+    session: Session, source: Cluster, definition: MirrorDefinition, settings: _SourceSettings
+) -> Iterator[Consequence]:
+    """Yield each copy with records before the source's start that the source's retention.ms does not explain. With a
+    retention.bytes, the deletion may be ordinary, so the consequence is a note."""
+    target, deadline = session.cluster, session.deadline
+    stored = stored_topics(read_control(target, definition.name, deadline))
+    # Kafka Streams trims its repartition topics continuously, and the mirror follows those trims.
+    topics = [topic for topic in settings if topic in stored and not topic.endswith("-repartition")]
+    ids = {topic: target_id for topic in topics if (target_id := stored[topic].target_id)}
+    starts = SourceStarts(source, target, definition).read(ids, deadline) if ids else {}
+    if not starts:
+        return
+    bounds, _ = read_bounds(target, {copy for copy, _ in starts}, deadline)
+    positions = read_positions(target, definition.name, deadline)
+    surplus: dict[str, dict[int, range]] = {}
+    for (copy, number), start in sorted(starts.items()):
+        if (held := bounds.get((copy, number))) and held.first < start:
+            surplus.setdefault(copy, {})[number] = range(held.first, start)
+    for topic in ids:
+        copy, values = definition.target_topic(topic), settings[topic]
+        spans = surplus.get(copy, {})
+        if spans and expires_by_time(values):
+            cutoff_ms = max(0, now_ms() - int(values[RETENTION_MS]))
+            unexpired = spots_at(target, [(copy, number) for number in spans], cutoff_ms, False, deadline).found
+            expired = {number for (_, number), spot in unexpired.items() if not 0 <= spot.offset < spans[number].stop}
+            spans = {number: span for number, span in spans.items() if number not in expired}
+        if spans:
+            kept = [(positions[topic, n].target_only, span) for n, span in spans.items() if (topic, n) in positions]
+            has_kept = any(own.records and own.first < span.stop and span.start < own.end for own, span in kept)
+            is_size_limited = int(values.get(RETENTION_BYTES, "-1")) >= 0
+            yield _trim_consequence(copy, spans, has_kept=has_kept, is_size_limited=is_size_limited)
+
+
+def _trim_consequence(copy: str, spans: Mapping[int, range], *, has_kept: bool, is_size_limited: bool) -> Consequence:
+    """`has_kept`: the spans also hold records that only the target has ever had."""
+    records = sum(map(len, spans.values()))
+    cause = f"by a trim or by {RETENTION_BYTES}" if is_size_limited else "before they expired"
+    message = (
+        f"topic {copy} still has up to {counted(records, 'record')} that the source has deleted {cause}; if the "
+        "source topic was filled again, as by recomputing a query, the target has the old and the new records"
+    )
+    commands = (f"`logctl topic trim {copy}:{number} --before-offset {span.stop}`" for number, span in spans.items())
+    advice = f"to delete the old records, run after the failover and before the consumers start: {', '.join(commands)}"
+    if has_kept:
+        advice += "; that also deletes records which `mirror resume` has kept, and which the source never had"
+    severity = Severity.NOTE if is_size_limited else Severity.WARNING
+    return Consequence("copies-not-trimmed", severity, message, {"topic": copy, "records": records}, advice)

@@ -1,0 +1,85 @@
+"""What the previews say of kept records, of trims and of tiering, and that the printed commands work."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from support.clusters.mirrors import ClusterPair, MirrorSide, cluster_pair
+from support.command_runner import run_command
+
+from logctl.wire.records import NewRecord
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:
+    with cluster_pair(tmp_path_factory.mktemp("pair")) as pair:
+        yield pair
+
+
+def previewed(side: MirrorSide, kind: str, *words: str) -> list[dict[str, Any]]:
+    plan = side.logctl("mirror", *words, "--dry-run", "-o", "json").json
+    return [entry for entry in plan["consequences"] if entry["kind"] == kind]
+
+
+def follow(consequence: dict[str, Any], *options: str) -> str:
+    (command,) = re.findall(r"`logctl ([^`]+)`", consequence["advice"])
+    done = run_command(*shlex.split(command), *options)
+    assert done.code == 0, done.err
+    return done.out
+
+
+def test_a_group_that_passes_kept_records_is_named(pair: ClusterPair) -> None:
+    a, b = pair
+    options = "--mirror", "pay", "--topic", "pay"
+    a.create("pay")
+    a.fill("pay", 10)
+    a.logctl("record", "consume", "pay", "--group", "pg")
+    pair.run_once(*options)
+    a.fill("pay", 5, first=10)
+    b.logctl("mirror", "failover", "pay", "--source-lost", "-y")
+    b.fill("pay", 5, first=15)
+    b.logctl("record", "consume", "pay", "--group", "pg")
+    pair.back.run_once(*options, code=1)
+    (at_resume,) = previewed(a, "kept-records-passed", "resume", "pay", "--mirror", "pay")
+    a.logctl("mirror", "resume", "pay", "--mirror", "pay", "-y")
+    pair.back.run_once(*options)
+    (at_failover,) = previewed(a, "kept-records-passed", "failover", "pay")
+    for entry in (at_resume, at_failover):
+        assert "group pg past up to 5 kept records" in entry["message"]
+        assert "offsets 10 to 14 of pay:0" in entry["message"]
+        assert len(follow(entry).splitlines()) == 5
+
+
+def test_a_trim_of_the_source_is_named_and_an_expiry_is_not(pair: ClusterPair) -> None:
+    a, b = pair
+    a.create("sums")
+    a.fill("sums", 4)
+    a.create("sums-old")
+    a.produce("sums-old", [NewRecord(None, b"old", timestamp=1000)])
+    options = "--mirror", "sums", "--topic", "sums*"
+    pair.run_once(*options)
+    a.logctl("topic", "trim", "sums", "sums-old", "--to-latest", "-y")
+    a.fill("sums", 4)
+    pair.run_once(*options)
+    (entry,) = previewed(b, "copies-not-trimmed", "failover", "sums")
+    follow(entry, "-y")
+    pair.assert_equal("sums")
+    assert previewed(b, "copies-not-trimmed", "failover", "sums") == []
+
+
+def test_a_copy_that_is_not_tiered_is_named(tmp_path: Path) -> None:
+    store = {"remote.log.storage.system.enable": "true", "remote.log.storage.url": (tmp_path / "store").as_uri()}
+    (tmp_path / "store").mkdir()
+    with cluster_pair(tmp_path, store) as pair:
+        pair.source.create("cold")
+        pair.source.logctl("tier", "enable", "cold", "--local-retention", "1h", "--local-size", "1GB", "-y")
+        pair.run_once("--mirror", "cold")
+        (entry,) = previewed(pair.target, "copies-not-tiered", "failover", "cold")
+        assert "logctl tier enable cold --local-retention 3600000ms --local-size " in entry["advice"]
+        pair.target.logctl("mirror", "failover", "cold", "--quiet-period", "1ms", "-y")
+        follow(entry, "-y")
