@@ -125,7 +125,7 @@ def test_the_same_bytes_with_another_append_time_differ_in_the_timestamp():
 
 def test_records_behind_the_position_and_before_the_map_are_no_difference():
     counts = compare(log("x1 a1 b2 c3"), log("y1 y2 a1 b2 z9"), [(1, 2, 3)], ends=(3, 4), begins=(1, 2))
-    assert (counts.equal, counts.unmapped, counts.different) == (2, 3, 0)
+    assert (counts.equal, counts.unmapped, counts.different) == (2, 2, 0)
 
 
 def test_records_that_retention_has_removed_on_one_side_are_counted():

@@ -37,7 +37,8 @@ class MappedSpan(NamedTuple):
 @dataclass
 class ComparisonCounts:
     """Counts of records. `expired`, `compacted`: only one side still has the record. `unmapped`: records before the
-    map's begin, on either side. `different`: unequal pairs, records without a partner, and faults of the map."""
+    map's begin, on the side that has more, so that a record and its copy count once. `different`: unequal pairs,
+    records without a partner, and faults of the map."""
 
     equal: int = 0
     different: int = 0
@@ -82,7 +83,7 @@ class _Comparison:
 
     def run(self, runs: Iterable[OffsetRun]) -> ComparisonCounts:
         span = self._span
-        self._counts.unmapped = self._source.skip_to(span.source_begin) + self._target.skip_to(span.target_begin)
+        self._counts.unmapped = max(self._source.skip_to(span.source_begin), self._target.skip_to(span.target_begin))
         for run in self._ascending(runs):
             self._pass_unpaired(run.source_offset, run.target_offset)
             self._compare_run(run)
