@@ -15,8 +15,10 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.configs.file_defaults import FILE_DEFAULTS, file_defaults_change
+from logctl.admin.configs.file_defaults import FILE_DEFAULTS, file_defaults_change, spellings
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import with_commands_for
+from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.nodes.restart import RestartNodes
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.common.amounts import plain_setting
@@ -103,9 +105,28 @@ def checked_options(folder: Path, node_ids: list[int], edits: Edits) -> StartOpt
     return chosen.options
 
 
+def override_warnings(
+    options: StartOptions, node_ids: list[int], edits: Edits, running: RunningSettings
+) -> tuple[str, ...]:
+    """Return a warning for each new value that will have no effect on these nodes. `options` include the edits."""
+    wanted = {name: edit for name, edit in edits.items() if isinstance(edit, str)}
+    warnings = []
+    for node_id in node_ids:
+        stored = options.of(node_id)
+        for override in overrides(wanted, stored, running.reaching(node_id)):
+            if override.source == "settings file":
+                warnings.append(
+                    f"{override.name}={override.wanted} has no effect, because the data folder also stores "
+                    f"{override.winner}={override.value}: set {override.winner} instead"
+                )
+            else:
+                warnings.append(override.sentence(f"node {node_id}", node_id))
+    return tuple(dict.fromkeys(warnings))
+
+
 class RestartWithSettings(NamedTuple):
     """`node_ids`: the nodes that get the settings as their own; empty for all nodes. `running`: the values that the
-    first broker has now. `overridden`: the settings for which a broker has a dynamic value."""
+    first broker has now. `overridden`: the warnings about values that will have no effect."""
 
     restart: RestartNodes
     node_ids: list[int]
@@ -117,13 +138,17 @@ class RestartWithSettings(NamedTuple):
     def of(cls, session: Session, restart: RestartNodes, edits: Edits, *, for_all: bool) -> RestartWithSettings:
         """Raises LogctlError for settings that a node could not start with."""
         ids = sorted(node.node_id for node in restart.nodes)
-        checked_options(Path(restart.folder), [] if for_all else ids, edits)
-        brokers = [Entity("broker", str(node_id)) for node_id in ids if node_id in session.cluster.brokers]
-        answers = describe_each(session.cluster, brokers, session.deadline, list(edits)).answers
-        configs = [config for found in answers.values() for config in found if config.name in edits]
+        options = checked_options(Path(restart.folder), [] if for_all else ids, edits)
+        brokers = [Entity("broker", str(node_id)) for node_id in sorted(session.cluster.brokers)]
+        asked = [entity for entity in brokers if int(entity.name) in ids] or brokers[:1]
+        names = {spelling for name in edits for spelling in spellings(name)}
+        answers = describe_each(session.cluster, asked, session.deadline, sorted(names)).answers
+        found = {int(entity.name): {one.name: one for one in configs} for entity, configs in answers.items()}
+        configs = [one for node_id in ids for one in found.get(node_id, {}).values() if one.name in edits]
         running = {one.name: one.value for one in reversed(configs) if one.value and not looks_secret(one.name)}
-        overridden = sorted({config.name for config in configs if "dynamic" in str(config.source).lower()})
-        return cls(restart, [] if for_all else ids, edits, running, tuple(overridden))
+        warnings = override_warnings(options, ids, edits, RunningSettings(found))
+        overridden = tuple(with_commands_for(session.target, warning) for warning in warnings)
+        return cls(restart, [] if for_all else ids, edits, running, overridden)
 
     def check(self) -> None:
         """The request has checked the arguments."""
@@ -145,16 +170,11 @@ class RestartWithSettings(NamedTuple):
         parts = [self._edit_text(name, text) for name, text in after.items()]
         arguments = StoreArguments(folder=folder, node_ids=self.node_ids, changes=self.edits)
         store = Step(store_settings.name, f"{', '.join(parts)} in data folder {folder}", arguments, about=resources)
-        warnings = [
-            f"a dynamic value of {name} overrides the stored value; remove the dynamic value with `logctl config set "
-            f"--delete-config {name}` and --broker-defaults or --broker ID"
-            for name in self.overridden
-        ]
         return restarts._replace(
             title=f"change stored settings, and {restarts.title}",
             changes=(*changes, *restarts.changes),
             steps=(store, *map(self._with_topic_defaults, restarts.steps)),
-            warnings=(*restarts.warnings, *warnings),
+            warnings=(*restarts.warnings, *self.overridden),
             wants=SnapshotRequest(resources=self.wants().resources),
         )
 

@@ -16,6 +16,7 @@ from typing import Final
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
+from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.remote.drift_listing import DRIFT, ListedMachineBuild, MachineDifference
 from logctl.admin.remote.file_edits import masked, setting_lines, unit_entries
 from logctl.admin.remote.install_request import inventory_context
@@ -35,7 +36,7 @@ from logctl.admin.remote.node_settings import (
 )
 from logctl.admin.remote.quorum_settings import present_voters, servers_edit
 from logctl.admin.remote.registration import Registrations, taken_id
-from logctl.admin.remote.running_settings import RunningSettings, awaiting_restart, overrides, read_running_settings
+from logctl.admin.remote.running_settings import awaiting_restart, read_running_settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, survey
 from logctl.common.errors import OperationFailed
 

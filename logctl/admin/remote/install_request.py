@@ -16,6 +16,7 @@ from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.listening import has_listening_server
+from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.nodes.shared_settings import SHARED_NAMES, inherited_settings
 from logctl.admin.nodes.voters import tolerance
 from logctl.admin.remote.executable import executable_at
@@ -47,7 +48,7 @@ from logctl.admin.remote.node_settings import (
     with_listener_for_old_nodes,
 )
 from logctl.admin.remote.quorum_settings import present_voters, servers_edit, with_voter_settings
-from logctl.admin.remote.running_settings import RunningSettings, overrides, read_running_settings
+from logctl.admin.remote.running_settings import read_running_settings
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError

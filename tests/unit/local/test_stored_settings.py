@@ -2,7 +2,9 @@
 
 import pytest
 
-from logctl.admin.nodes.stored_settings import checked_options, edited, edits_of
+from logctl.admin.nodes.overridden_settings import RunningSettings
+from logctl.admin.nodes.stored_settings import checked_options, edited, edits_of, override_warnings
+from logctl.client.admin.configs import Config, Layer
 from logctl.common.errors import UsageError
 from logctl.local import start_options
 from logctl.local.bundled.several_nodes import start_of
@@ -63,3 +65,19 @@ def test_named_nodes_get_a_setting_as_their_own():
 
 def test_a_password_is_a_secret_in_the_plan():
     assert isinstance(edits_of({"ssl.key.password": "word"}, ())["ssl.key.password"], Secret)
+
+
+@pytest.mark.parametrize("edits", [{"log.retention.ms": "7200000000"}, {"log.retention.hours": "2000"}])
+def test_a_restart_warns_once_of_a_cluster_wide_value_that_overrides_the_setting(edits):
+    name, source = "log.retention.ms", "all brokers"
+    config = Config(name, "20000", source, False, False, False, "long", "", (Layer(name, "20000", source),))
+    (warning,) = override_warnings(StartOptions(settings=edits), [1, 2], edits, RunningSettings({1: {name: config}}))
+    assert "has no effect" in warning
+    assert f"`logctl config unset --broker-defaults {name}`" in warning
+
+
+def test_a_restart_warns_of_a_stored_value_in_a_stronger_unit():
+    edits = {"log.retention.hours": "2000"}
+    options = StartOptions(settings={"log.retention.ms": "20000", **edits})
+    (warning,) = override_warnings(options, [1, 2], edits, RunningSettings({}))
+    assert warning.endswith("set log.retention.ms instead")

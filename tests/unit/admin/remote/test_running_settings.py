@@ -4,9 +4,10 @@ import pytest
 import yaml
 
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.nodes.overridden_settings import RunningSettings, overrides
 from logctl.admin.nodes.shared_settings import inherited_settings
 from logctl.admin.remote.inventory_lines import inventory_advice
-from logctl.admin.remote.running_settings import RunningSettings, awaiting_restart, overrides
+from logctl.admin.remote.running_settings import awaiting_restart
 from logctl.client.admin.configs import Config, Layer
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.apache.translation import for_apache
