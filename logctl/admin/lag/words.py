@@ -35,12 +35,21 @@ _REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
     "behind": (MORE_CONSUMERS, ""),
     "falling-behind": (MORE_CONSUMERS, ""),
     "blocked": ("let the producer end its transaction, or abort the transaction", "txn list"),
-    "out-of-range": ("stop the consumers and choose a new offset", "group reset GROUP --topic PARTITION --to-latest"),
+    "out-of-range": (
+        "stop the consumers, and reset the group. To skip nothing, and repeat any records from before the loss",
+        "group reset GROUP --topic PARTITION --to-earliest",
+    ),
     "expired": ("extend the retention, and resume at the start", "group reset GROUP --topic PARTITION --to-earliest"),
     "rewinding": ("find who reset the group", "audit list"),
     "stalled": ("check the consumer's log, and the next record", "group peek GROUP --topic PARTITION"),
     "stopped": ("start the group's consumers", ""),
 }  # fmt: skip
+_SECOND_CHOICES: Final[Mapping[str | None, tuple[str, str]]] = {
+    "out-of-range": (
+        "to repeat nothing, and skip all records written since the loss",
+        "group reset GROUP --topic PARTITION --to-latest",
+    ),
+}
 STALL_ADVICE: Final[Mapping[str | None, str]] = {
     "never-committed": "check the consumer's log for an error at its first record; a new sink or retry consumer looks "
     "the same until its first commit",
@@ -83,8 +92,15 @@ def remedy_of(word: Word | None, group: str, topic: str, partition: int, is_shar
     advice, command = (_SHARE_REMEDIES if is_shared else _REMEDIES).get(word, (None, ""))
     if not command:
         return advice
+    choices = [(advice, command)]
+    if word in _SECOND_CHOICES:
+        choices.append(_SECOND_CHOICES[word])
+    return "; ".join(f"{text}: `{_command_line(words, group, topic, partition)}`" for text, words in choices)
+
+
+def _command_line(command: str, group: str, topic: str, partition: int) -> str:
     names = {"GROUP": group, "TOPIC": topic, "PARTITION": f"{topic}:{partition}"}
     words = command.split()
     if "GROUP" in words and group.startswith("-"):
         words = [*(part for part in words if part != "GROUP"), "--", "GROUP"]
-    return f"{advice}: `{shell_words.join(['logctl', *(names.get(part, part) for part in words)])}`"
+    return shell_words.join(["logctl", *(names.get(part, part) for part in words)])
