@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -14,6 +15,7 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, Usa
 from logctl.common.node_description import LocalNode
 from logctl.local import folder_copies, known_folders, local_nodes
 from logctl.local.local_cluster import load_layout
+from logctl.local.lost_nodes import lost_nodes
 
 EMPTIED: Final = "emptied"
 """The state of a node whose log directory is missing or empty."""
@@ -72,6 +74,13 @@ def emptied_beside(nodes: Mapping[int, LocalNode]) -> dict[int, LocalNode]:
     """The other members of these nodes' data folders, if their log directory is missing or empty."""
     folders = {Path(node.log_dir).parent for node in nodes.values()}
     return {node.node_id: node for folder in folders for node in emptied_nodes(folder) if node.node_id not in nodes}
+
+
+def with_processes(emptied: Mapping[int, LocalNode]) -> dict[int, LocalNode]:
+    """Return the emptied nodes, each with the id of its process if the node still runs."""
+    folders = {Path(node.log_dir).parent for node in emptied.values()}
+    pids = {node.log_dir: node.pid for folder in folders for node in lost_nodes(folder, "")}
+    return {node_id: replace(node, pid=pids.get(node.log_dir)) for node_id, node in emptied.items()}
 
 
 def emptied_nodes(folder: Path) -> list[LocalNode]:

@@ -106,7 +106,9 @@ def _warn_of_losses(folder: Path, ports: Mapping[int, int], emptied: set[int], r
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.single_replicas import loss_warnings
 
-    target = ClusterTarget(",".join(f"127.0.0.1:{port}" for port in ports.values()), command_config=_login(folder))
+    target = ClusterTarget(
+        ",".join(f"127.0.0.1:{port}" for port in ports.values()), command_config=folder_login(folder)
+    )
     try:
         with open_session(target, _LISTED_TIMEOUT_S) as session:
             warnings = loss_warnings(session.cluster, emptied)
@@ -132,7 +134,7 @@ def _replicate(
     hint = f"replicate all topics and balance the leaders: `{change.command_line(arguments)} {options}`"
     addresses = ",".join(f"127.0.0.1:{member.port}" for member in layout.members)
     try:
-        with open_session(ClusterTarget(addresses, command_config=_login(folder)), flags.timeout_s) as session:
+        with open_session(ClusterTarget(addresses, command_config=folder_login(folder)), flags.timeout_s) as session:
             if not session.cluster.refresh(session.deadline, None).topics:
                 return
             if offer is not None and offer(session.renewed(), change.operation(arguments), flags.yes):
@@ -166,7 +168,7 @@ def give_votes(folder: Path, timeout_s: float, carry_out: CarryOut) -> None:
             listeners = (f"CONTROLLER://127.0.0.1:{member.inner_port}",)
             candidates.append(Candidate(member.node_id, identity["directory.id"], listeners))
     addresses = ",".join(f"127.0.0.1:{member.port}" for member in layout.members)
-    with open_session(ClusterTarget(addresses, command_config=_login(folder)), timeout_s) as session:
+    with open_session(ClusterTarget(addresses, command_config=folder_login(folder)), timeout_s) as session:
         deadline = Deadline(timeout_s)
         for member in layout.members:
             wait_until_in(session.cluster, member.node_id, deadline)
@@ -182,20 +184,20 @@ def _wait_until_listed(folder: Path, ports: Mapping[int, int]) -> None:
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.join import wait_until_all_list
 
-    if (login := _login(folder)) is None and is_protected(load(folder).settings):
+    if (login := folder_login(folder)) is None and is_protected(load(folder).settings):
         return
     target = ClusterTarget(",".join(f"127.0.0.1:{port}" for port in ports.values()), command_config=login)
     with suppress(LogctlError), open_session(target, _LISTED_TIMEOUT_S) as session:
         wait_until_all_list(session.cluster, set(ports), session.deadline)
 
 
-def _login(folder: Path) -> str | None:
+def folder_login(folder: Path) -> str | None:
     return str(admin_properties(folder)) if is_secured(folder) else None
 
 
 def _client_options(folder: Path, addresses: Sequence[str], reporter: Reporter) -> str:
     """Return the options that select the nodes. A secured folder gets a context, once all its nodes have TLS."""
-    if (login := _login(folder)) is None or load(folder).settings.get("ssl.mode") == "allow":
+    if (login := folder_login(folder)) is None or load(folder).settings.get("ssl.mode") == "allow":
         return f"-b {addresses[0]}"
     from logctl.admin.nodes.secured_folder import save_context
 

@@ -83,7 +83,7 @@ def confirm_losses(warnings: list[str], *, yes: bool) -> None:
         "no node was started: the deletion of records was not confirmed",
         "start without the changed setting, or give -y",
     )
-    _confirm_start(warnings, "Start although records are deleted", refusal, yes=yes)
+    _confirm(warnings, "Start although records are deleted", refusal, yes=yes)
 
 
 def confirm_empty_start(warnings: list[str], *, yes: bool) -> None:
@@ -92,10 +92,18 @@ def confirm_empty_start(warnings: list[str], *, yes: bool) -> None:
         "no node was started: the start of an empty cluster was not confirmed",
         "put the log directories back, or give -y",
     )
-    _confirm_start(warnings, "Start an empty cluster", refusal, yes=yes)
+    _confirm(warnings, "Start an empty cluster", refusal, yes=yes)
 
 
-def _confirm_start(warnings: list[str], question: str, refusal: Declined, *, yes: bool) -> None:
+def confirm_outage(warnings: list[str], *, yes: bool) -> None:
+    """Warn of the outage that a stop causes, and ask on a terminal. Scripts stop unasked. Raises Declined."""
+    refusal = Declined(
+        "no node was stopped: the outage was not confirmed", "start the nodes that are down first, or give -y"
+    )
+    _confirm(warnings, "Stop despite the outage", refusal, yes=yes)
+
+
+def _confirm(warnings: list[str], question: str, refusal: Declined, *, yes: bool) -> None:
     if not warnings:
         return
     from logctl.cli.shell.confirm import agreed, can_ask

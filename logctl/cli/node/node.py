@@ -219,7 +219,7 @@ def stop(
     ],
     data: Data = None,
     blocking: Annotated[
-        bool, typer.Option("--blocking", help="Stop a machine even if partitions or the quorum become unavailable.")
+        bool, typer.Option("--blocking", help="Stop a node even if partitions or the quorum become unavailable.")
     ] = False,
 ) -> int | None:
     """Stop some nodes gracefully, here or over SSH; `logctl down` stops all nodes of a data folder.
@@ -231,9 +231,10 @@ def stop(
     `logctl node restart`. The unit starts again at a boot. A name always means that machine; an id does unless the
     default data folder has a node with that id and neither -b nor -C is given.
 
-    Local nodes stop at once, without a preview or checks. They are looked up in the folder given with --data, in the
-    data folder of the cluster named with -b or -C, or else in the default data folder and then in the folder of the
-    current context.
+    Local nodes stop without a preview. If the nodes that keep running lose the quorum or partitions, the command warns,
+    and asks on a terminal unless -y or --blocking is given. Local nodes are looked up in the folder given with --data,
+    in the data folder of the cluster named with -b or -C, or else in the default data folder and then in the folder of
+    the current context.
 
     \b
     Examples:

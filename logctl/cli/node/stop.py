@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.admin.changes.registry import find
-from logctl.cli.local.terminal import TERMINAL
+from logctl.admin.nodes.stop_warnings import stop_warnings
+from logctl.cli.local.terminal import TERMINAL, confirm_outage
 from logctl.cli.node.start import CLUSTER_FLAGS, default_folder
 from logctl.cli.shell.command import StartingOptions
 from logctl.cli.shell.output import warn
@@ -34,7 +35,7 @@ def stop_nodes(options: StartingOptions, nodes: Sequence[str], data: Path | None
     node_ids = [] if has_names else list(map(int, nodes))
     names_cluster = not options.typed.isdisjoint(CLUSTER_FLAGS)
     if node_ids and not names_cluster and (data or not _are_machines(options, node_ids)):
-        _stop_local(options, data.absolute() if data else _unnamed_folder(options, node_ids), node_ids)
+        _stop_local(options, data.absolute() if data else _unnamed_folder(options, node_ids), node_ids, blocking)
         return None
     return _stop_in_cluster(options, nodes, node_ids, data, blocking)
 
@@ -87,19 +88,22 @@ def _stop_in_cluster(
         context = session.connection_settings.context if node_ids else None
         if not node_ids or (data is None and node_hosts(context)):
             return change(session, find("node", "stop").operation({"nodes": nodes, "blocking": blocking}), flags)
-        here = local_nodes_of(session, str(data) if data else None, node_ids)
+        here = local_nodes_of(session, str(data) if data else None, node_ids, with_emptied=True)
     folders = {node_id: Path(here[node_id].log_dir).parent for node_id in node_ids}
     _refuse_guarded(context, folders[node_ids[0]])
     for folder in dict.fromkeys(folders.values()):
-        _stop_local(options, folder, [node_id for node_id in folders if folders[node_id] == folder])
+        _stop_local(options, folder, [node_id for node_id in folders if folders[node_id] == folder], blocking)
     return None
 
 
-def _stop_local(options: StartingOptions, folder: Path, node_ids: Sequence[int]) -> None:
+def _stop_local(options: StartingOptions, folder: Path, node_ids: Sequence[int], blocking: bool) -> None:
     require_posix("`logctl node stop`")
     if options.typed - CLUSTER_FLAGS - {"trace", "yes", "execute"}:
         raise UsageError(
             "local nodes stop without a preview, so options such as --dry-run and -o do not apply",
             "leave out those options",
         )
-    lifecycle.stop(folder, parse_timeout_s(options.common.timeout), TERMINAL, node_ids)
+    _, timeout, flags = options.common
+    timeout_s = parse_timeout_s(timeout)
+    confirm_outage(stop_warnings(folder, node_ids), yes=flags.yes or blocking)
+    lifecycle.stop(folder, timeout_s, TERMINAL, node_ids)

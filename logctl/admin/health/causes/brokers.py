@@ -286,7 +286,11 @@ def _start_remedies(evidence: Evidence, broker: int, down: set[int]) -> list[Rem
     if evidence.view.storage_faults.stall_of(broker):
         return []
     if broker in evidence.emptied and not evidence.lost_majority:
-        return [start_remedy(f"start broker {broker} with an empty log directory", [broker])]
+        start = start_remedy(f"start broker {broker} with an empty log directory", [broker])
+        if not evidence.emptied[broker].is_running:
+            return [start]
+        label = f"if the log directory is lost for good, first stop broker {broker}"
+        return [read_remedy(label, ["node", "stop", str(broker)]), start]
     if not _startable(evidence, broker):
         if broker not in evidence.machines:
             return []

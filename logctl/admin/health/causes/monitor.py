@@ -28,7 +28,7 @@ from logctl.admin.health.checks import CHECKS
 from logctl.admin.health.findings import HealthThresholds
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.nodes.cluster_view import ClusterView, log_dir_paths, missing
-from logctl.admin.nodes.local_node import emptied_beside, lost_majority_hint
+from logctl.admin.nodes.local_node import emptied_beside, lost_majority_hint, with_processes
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.plugins import hooks
 from logctl.admin.topics.segment_size import effective_segment_bytes
@@ -203,7 +203,7 @@ class CauseMonitor:
         suspended = frozenset(node_id for node_id, node in local.items() if local_nodes.is_suspended(node))
         faults = faults_of(local.values())
         with suppress(LogctlError):  # an unreadable nodes.json is reported by the next start
-            emptied = emptied_beside(local)
+            emptied = with_processes(emptied_beside(local))
             evidence = evidence._replace(emptied=emptied, lost_majority=lost_majority_hint(emptied))
         return evidence._replace(local=local, suspended=suspended, machines=_machines(session), faults=faults)
 
