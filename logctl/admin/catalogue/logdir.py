@@ -37,7 +37,7 @@ def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = N
 
     Unreachable brokers and failed directories are reported, and the other directories are still listed.
     """
-    from logctl.admin.nodes.slow_disks import read_disk_states
+    from logctl.admin.topics.slow_disks import read_disk_states
     from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, _brokers(broker, broker_list))

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 from logctl.admin.catalogue.read_registry import SessionFact
 from logctl.admin.listings.units import size_text
-from logctl.admin.nodes.slow_disks import DiskStates, read_disk_states
 from logctl.admin.topics.logdir_listing import ListedLogDir, log_dir_row
+from logctl.admin.topics.slow_disks import DiskStates, read_disk_states
 from logctl.common.errors import Unreachable
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.listings.wording import counted
 from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partitions
-from logctl.admin.nodes.slow_disks import SlowFlushes, slow_flushes_of
+from logctl.admin.topics.slow_disks import SlowFlushes, slow_flushes_of
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.storage import describe_damage
 from logctl.client.connection.link import NotOffered

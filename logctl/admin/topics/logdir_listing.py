@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.nodes.slow_disks import DiskStates
+    from logctl.admin.topics.slow_disks import DiskStates
     from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 

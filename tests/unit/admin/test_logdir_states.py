@@ -2,8 +2,8 @@
 
 from types import SimpleNamespace
 
-from logctl.admin.nodes.slow_disks import read_disk_states
 from logctl.admin.topics.logdir_listing import LISTED, log_dir_row
+from logctl.admin.topics.slow_disks import read_disk_states
 from logctl.client.admin import storage
 from logctl.wire.messages.describe_damage import DescribeDamageResponse, FaultyLogDir
 
