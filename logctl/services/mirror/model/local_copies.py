@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
-from logctl.services.mirror.model.control import MirrorPhase, read_control
+from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorPhase, read_control
 from logctl.services.mirror.model.names import mirror_names, positions_topic
 from logctl.services.mirror.model.positions import (
     OPEN_TRANSACTION_PATIENCE_S,
@@ -23,6 +24,9 @@ from logctl.services.mirror.model.state_reader import NewestValues
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.wire.primitives import uuid_text
 
+_SWITCH_MS: Final = 15 * 60_000
+"""A failover that is not complete after this time was abandoned."""
+
 
 class TopicCopy(NamedTuple):
     """`source_id`: of the original topic, as `uuid_text` writes it. `ends`: by partition, the offset behind the copied
@@ -34,11 +38,12 @@ class TopicCopy(NamedTuple):
 
 
 class LocalCopies(NamedTuple):
-    """`topics`: by their names on this cluster."""
+    """`topics`: by their names on this cluster. `is_switching`: the failover has begun, and is still moving groups."""
 
     mirror: str
     phase: MirrorPhase
     topics: Mapping[str, TopicCopy]
+    is_switching: bool = False
 
 
 def local_copies(cluster: Cluster, wanted: Collection[str], deadline: Deadline) -> list[LocalCopies]:
@@ -86,7 +91,9 @@ def _copies_of(cluster: Cluster, name: str, wanted_ids: Mapping[str, bytes], dea
         )
         for topic, record in originals.items()
     }
-    return LocalCopies(name, control.phase, topics)
+    began_ms = control.phase.failed_over_ms
+    is_recent = began_ms is not None and time.time() * 1000 - began_ms < _SWITCH_MS
+    return LocalCopies(name, control.phase, topics, is_recent and COMPLETE_KEY not in control.records)
 
 
 def _has_records(stored: StoredPosition) -> bool:

@@ -42,6 +42,8 @@ def competing_mirror(
             continue
         if entry.phase.failed_over_ms is None:
             return entry
+        if entry.is_switching:  # a commit of the query would make the failover's move of its group fail
+            return entry._replace(phase=entry.phase._replace(failed_over_ms=None))
         has_unread_copies = any(
             copy.has_records and offsets.get((topic, number), query.start_offset(topic, number)) < end
             for topic, copy in inputs.items()

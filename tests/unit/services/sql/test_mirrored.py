@@ -32,3 +32,10 @@ def test_a_query_stops_only_where_results_would_double(
 ) -> None:
     mirror = LocalCopies("back", MirrorPhase(failed_over_ms), topics)
     assert (competing_mirror(QUERY, {("sales", 0): offset}, [mirror]) is not None) == is_stopped
+
+
+def test_a_query_waits_until_the_failover_has_moved_its_group() -> None:
+    mirror = LocalCopies("back", MirrorPhase(200), {"sales": COPIED, "billed": UNWRITTEN}, is_switching=True)
+    found = competing_mirror(QUERY, {("sales", 0): 9}, [mirror])
+    assert found is not None
+    assert not found.phase.is_failed_over

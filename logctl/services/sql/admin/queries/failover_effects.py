@@ -143,8 +143,9 @@ def _of_target(
     if not queries:
         return
     topics = {topic for query in queries for _, topic in query.topic_rights}
+    ended_ms = max(query.created_ms for query in queries) + 1
     ended = [
-        entry._replace(phase=entry.phase._replace(failed_over_ms=max(query.created_ms for query in queries) + 1))
+        entry._replace(phase=entry.phase._replace(failed_over_ms=ended_ms), is_switching=False)
         for entry in local_copies(session.cluster, topics, session.deadline)
         if entry.mirror == definition.name
     ]
