@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 import re
+from typing import Final
 
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.system import shell_words
 
+_CLUSTER_FLAGS: Final = frozenset({"-C", "--context", "-b", "--bootstrap", "--bootstrap-server"})
+
 
 def command_for(target: ClusterTarget, command: str) -> str:
-    """Return the logctl command with the target's flags, so that the pasted command reaches the same cluster."""
+    """Return the logctl command with the target's flags, so that the pasted command reaches the same cluster. A
+    command that names a cluster is returned unchanged."""
     words = shell_words.split(command)
+    end = words.index("--") if "--" in words else len(words)
+    if any(word.partition("=")[0] in _CLUSTER_FLAGS for word in words[:end]):
+        return command
     given = [
         ("-C", target.context),
         ("-b", target.bootstrap),
@@ -20,7 +27,6 @@ def command_for(target: ClusterTarget, command: str) -> str:
         *((f"--{name}", url) for name, url in target.services.items() if words[1] in KINDS[name].in_remedies_of),
     ]
     flags = [word for flag, value in given if value for word in (flag, value)]
-    end = words.index("--") if "--" in words else len(words)
     return shell_words.join([*words[:end], *flags, *words[end:]]) if flags else command
 
 

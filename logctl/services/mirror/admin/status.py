@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
 from typing import Final, cast
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.groups.committed import key
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
@@ -368,10 +371,13 @@ def mirror_status(
         topics.update(topic for topic, _ in figures.partitions())
         has_failed |= bool(_reported_problems(figures.mirror.control))
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
-        items += rows if by_partition else _by_topic(rows)
+        items += [
+            {**row, "advice": row["advice"] and with_resume_flags(row["advice"], each, session.target)}
+            for row in (rows if by_partition else _by_topic(rows))
+        ]
         accounts.append(account_document(account, each))
         for line in _notes(figures, rows, account, patterns):
-            session.front_end.note(line)
+            session.front_end.note(with_resume_flags(line, each, session.target))
     if not errors:
         report_listed(patterns, topics, "mirrored topic", session.front_end.warn if items else lambda sentence: None)
     if patterns and not items and not errors:
@@ -382,6 +388,16 @@ def mirror_status(
     empty = "no topic is mirrored" if names else no_mirror
     has_failed |= any(item["stopped"] for item in items)
     return view._replace(outcome="failed" if has_failed else "ok", empty=empty)
+
+
+def with_resume_flags(text: str, mirror: str, target: ClusterTarget) -> str:
+    """Return the text with the mirror's name and the target's flags in each `logctl mirror resume` command."""
+
+    def completed(found: re.Match[str]) -> str:
+        command = found[0] if " --mirror " in found[0] else f"{found[0]} --mirror {mirror}"
+        return command_for(target, command)
+
+    return re.sub(r"(?<=`)logctl mirror resume [^`]+(?=`)", completed, text)
 
 
 def _notes(

@@ -14,9 +14,10 @@ from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS, Transaction
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import OperationFailed
 from logctl.services.mirror.model.local_copies import local_copies
-from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.formats.encoding import topic_partition
 from logctl.services.sql.model.mirrored import competing_mirror, origin_mirror, restart_command, skipping_advice
+from logctl.services.sql.model.mirrored_definitions import definitions_mirror
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
     QueryCheckpoint,
@@ -55,7 +56,8 @@ def input_partitions(cluster: Cluster, query: QueryDefinition, deadline: Deadlin
 
 def _other_input(cluster: Cluster, query: QueryDefinition, topic: str, deadline: Deadline) -> QueryFailed:
     """Return the failure for an input topic that has another id than the query's definition."""
-    mirror = origin_mirror(query, topic, local_copies(cluster, [topic], deadline))
+    mirrors = local_copies(cluster, [topic, DEFINITIONS_TOPIC], deadline)
+    mirror = origin_mirror(query, topic, mirrors) or definitions_mirror(mirrors)
     if mirror is None:
         return QueryFailed(f"the query's input topic {topic} was deleted and created again")
     if mirror.phase.is_source_lost:

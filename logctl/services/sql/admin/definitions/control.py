@@ -9,6 +9,7 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
@@ -30,9 +31,10 @@ from logctl.services.sql.admin.definitions.store import read_definitions, read_s
 from logctl.services.sql.admin.queries.positions import committed_offsets, kept_sink_partitions
 from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement
 from logctl.services.sql.model.mirrored import origin_mirror
+from logctl.services.sql.model.mirrored_definitions import definitions_mirror
 
 
 class DropRelation(NamedTuple):
@@ -178,6 +180,7 @@ class RestartQuery(NamedTuple):
             hint = "name one continuous query by its id"
             raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
         refuse_author_without_rights(session.cluster, [old], session.deadline)
+        _refuse_mirrored_definition(session, old)
         self._refuse_running(session, old)
         sink_topic = new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
@@ -221,6 +224,17 @@ class RestartQuery(NamedTuple):
                 f"query {query.id} is {status.state}, and only a query that has stopped can be restarted",
                 f"run `logctl sql query pause {query.id}`, and wait until `logctl sql query list` shows it as paused",
             )
+
+
+def _refuse_mirrored_definition(session: Session, query: QueryDefinition) -> None:
+    """Raise OperationFailed while a mirror writes this cluster's SQL definitions."""
+    if mirror := definitions_mirror(local_copies(session.cluster, [DEFINITIONS_TOPIC], session.deadline)):
+        failover = command_for(session.target, f"logctl mirror failover {mirror.mirror}")
+        raise OperationFailed(
+            f"query {query.id} cannot restart yet: mirror {mirror.mirror} still copies the SQL definitions to this "
+            f"cluster, and a restart would write to topic {DEFINITIONS_TOPIC}, which stops the copying of that topic",
+            f"restart the query on the mirror's source cluster; to move the query here, first run `{failover}`",
+        )
 
 
 def _reads_one_stream(query: QueryDefinition) -> bool:
