@@ -178,8 +178,8 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         if backlog.members or verdict.progress == "restarting":  # such a consumer may have joined by then
             skip["remove_members"] = True
             hint += (
-                "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
-                "--remove-members`; the removed members then rejoin, which rewinds those that have read past "
+                "; a group with members cannot be reset, so skipping its next record needs a reset with "
+                "--remove-members; the removed members then rejoin, which rewinds those that have read past "
                 "their commit"
             )
         remedies.append(_reset("skip the group's next record", backlog, [_name(entry)], **skip))
@@ -534,6 +534,9 @@ def _lost(evidence: Evidence, backlog: Backlog) -> Cause | None:
     elif all(entry.skipped for entry, _ in behind):
         hint = "the consumers have resumed; with auto.offset.reset=latest they have also skipped records that still "
         hint, remedies = f"{hint}exist, which `logctl group reset --to-earliest` delivers", []
+    elif backlog.members:
+        hint = "running consumers may still hold these records in memory, and a reset or a restart would discard them; "
+        hint, remedies = f"{hint}reset the group to the earliest offset only if its commits have stopped", []
     extensions = [remedy for topic in numbers for remedy in _longer_retention(evidence, topic)]
     if extensions and not behind[0][0].is_shared:
         hint += "; extend the retention, or further records are lost while the group is behind"

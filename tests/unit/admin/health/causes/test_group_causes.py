@@ -377,7 +377,12 @@ def test_a_loss_is_not_called_healthy_in_a_pipe_and_its_remedy_extends_the_reten
         backlogs=[backlog("expired", start=5100)], retention={"orders": RetentionRules(retention_ms=HOUR_MS)}
     )
     assert re.match(r"cluster .* needs attention: ", health_lines(found)[0])
-    assert [remedy["change"] for remedy in found[0]["remedies"]] == ["group reset", "config set"]
+    assert [remedy["change"] for remedy in found[0]["remedies"]] == ["config set"]  # members may hold the records
+    stopped = causes(
+        backlogs=[backlog("expired", member=None, start=5100)],
+        retention={"orders": RetentionRules(retention_ms=HOUR_MS)},
+    )
+    assert [remedy["change"] for remedy in stopped[0]["remedies"]] == ["group reset", "config set"]
 
 
 def test_the_text_counts_problems_leads_with_losses_and_does_not_repeat_itself():
