@@ -82,3 +82,14 @@ def test_node_stop_finds_the_folder_of_the_context_and_down_only_names_it(folder
     assert local_nodes.running_in(folder)
     logctl("node stop 1")
     assert not local_nodes.running_in(folder)
+
+
+def test_a_start_warns_if_a_known_folder_is_gone(folder):
+    up = ("up", "--data", str(folder), "--port", str(free_port()), "--detach")
+    assert "unmounted" not in run(*up).err
+    logctl(f"down --data {folder}")
+    assert "unmounted" not in run(*up).err
+    logctl(f"down --data {folder}")
+    shutil.rmtree(folder)
+    started = run(*up)
+    assert (started.code, "unmounted" in started.err) == (0, True)
