@@ -202,6 +202,13 @@ class PointRun:
         source, (points, damaged) = self.source, self._store.points()
         wanted = {name: topic["id"] for name, topic in source.topics.items()}
         self._points = [point for point in points if point["cluster_id"] == source.cluster_id]
+        if points and not self._points:
+            others = join_names(sorted({str(point["cluster_id"]) for point in points}))
+            self._session.front_end.warn(
+                f"{self._store.url} has points of other clusters ({others}), but none of this cluster "
+                f"({source.cluster_id}); check that this is the cluster that you mean to save, and give a new cluster "
+                "a store of its own"
+            )
         for point in reversed(self._points):
             try:
                 for name, _ in wanted.items() & point["topics"].items():
