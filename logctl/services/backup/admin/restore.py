@@ -24,6 +24,7 @@ from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.refusals import PartialRestore, refusal_sentences
 from logctl.services.backup.admin.restore_advice import replace_command
+from logctl.services.backup.admin.restore_room import room_warnings
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_target import existing_topic
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
@@ -113,6 +114,7 @@ class RestoreRequest(NamedTuple):
         location, digest, plans = self.store.locate(session), self._digest(session), {}
         refused: dict[str, LogctlError] = {}
         of_services: dict[str, str] = {}
+        needed_bytes = 0
         for source in sorted(sources, key=lambda source: source["base"]):
             name = source["topic"]
             try:
@@ -121,6 +123,7 @@ class RestoreRequest(NamedTuple):
                     of_services[name] = planner.saved["service"]
                 else:
                     plans[name] = planner.plan(location, digest)
+                    needed_bytes += planner.needed_bytes
             except (Declined, OperationFailed, AccessDenied) as error:
                 if isinstance(error, StoreFault) and not isinstance(error, ObjectDamaged):
                     raise
@@ -129,6 +132,7 @@ class RestoreRequest(NamedTuple):
             for sentence in refusal_sentences(refused)[1:]:
                 session.front_end.warn(sentence)
             raise next(iter(refused.values()))
+        warnings += room_warnings(session, needed_bytes)
         warnings += service_topic_warnings(of_services)
         return plans, refused
 

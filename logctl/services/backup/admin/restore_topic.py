@@ -104,6 +104,8 @@ class TopicPlanner:
         self._extents = list(extents_of([self.saved]))
         self._warnings = list(self._content.selected.warnings)
         self.left_out: list[str] = []
+        self.needed_bytes = 0
+        """The size of all replicas that the plan writes; 0 for a restore that only compares or continues."""
         self._ledger = RestoreLedger(session.cluster, store.objects)
 
     def plan(self, location: StoreLocation, request: str = "") -> Plan:
@@ -140,6 +142,8 @@ class TopicPlanner:
             replace_command=shell_words.to_stored(command),
             raised_from=choice.raised_from,
         )
+        if state in (None, TargetState.EMPTY, TargetState.USED):
+            self.needed_bytes = total_bytes(self._extents) * (topic["replication_factor"] or 1)
         if existing and self._replaces and state is not TargetState.ALIKE:
             check_seal_right(session, name)
         if existing and state is TargetState.USED:
