@@ -98,7 +98,8 @@ def _running_consumers(groups: Collection[str]) -> Declined:
     return Declined(
         f"cannot restore the offsets of {named_groups(groups)} while consumers are running",
         "stop the consumers and repeat the command; a killed consumer counts until its session times out. With "
-        "--no-groups, `logctl backup restore` sets no offsets, so consumers of the restored topic may skip records",
+        "--no-groups, `logctl backup restore` sets no offsets, so consumers of the restored topic may skip records. "
+        "After the restore of a deleted topic, restart the topic's producers",
     )
 
 

@@ -165,6 +165,11 @@ class TopicPlanner:
     def _check_consumers(self, groups: Mapping[str, str], protection: Protection) -> None:
         consumers = RestoreConsumers(self._session, self._name, groups, protection)
         self._warnings += consumers.warnings(groups)
+        if self._name == self._source["topic"]:
+            self._warnings.append(
+                "after the restore, restart the producers that wrote to a topic before its deletion: a running "
+                "librdkafka producer can ignore the new leaders of the topic, so that its records time out"
+            )
         try:
             consumers.check_plan(self._existing, is_copy=self._name != self._source["topic"])
         except Declined as error:
