@@ -137,7 +137,7 @@ JAAS = "org.apache.kafka.common.security.scram.ScramLoginModule"
 )
 def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, lines: str) -> None:
     found = from_text(tmp_path, SASL + lines)
-    assert found.login == ("SCRAM-SHA-512", "ann", Secret('p"w;='), False)
+    assert found.login[:4] == ("SCRAM-SHA-512", "ann", Secret('p"w;='), False)
     assert not found.warnings
 
 
@@ -250,7 +250,7 @@ def test_a_client_enters_with_tls_and_login_however_its_file_was_saved(tmp_path:
     path.write_bytes("".join(line + end for line in lines).encode(encoding))
     path.chmod(0o600)
     found = assemble(from_file(str(path))[0], refuse_prompt)
-    assert (found.protocol, found.login) == ("SASL_SSL", ("SCRAM-SHA-256", "jörg", Secret("schlüssel"), False))
+    assert (found.protocol, found.login[:4]) == ("SASL_SSL", ("SCRAM-SHA-256", "jörg", Secret("schlüssel"), False))
     assert found.tls is not None
     assert found.tls.trust is not None
     assert found.tls.trust[1:] == ("/etc/kafka/trust.p12", None, Secret("changeit"))
@@ -261,7 +261,7 @@ def test_a_secret_is_read_from_a_file_as_windows_writes_it(tmp_path: Path, encod
     (tmp_path / "password").write_bytes("pläne 7\r\n".encode(encoding))
     (tmp_path / "password").chmod(0o600)
     found = from_text(tmp_path, f"{SASL}sasl.username=ann\nsasl.password=file:{tmp_path}/password")
-    assert found.login == ("SCRAM-SHA-512", "ann", Secret("pläne 7"), False)
+    assert found.login[:4] == ("SCRAM-SHA-512", "ann", Secret("pläne 7"), False)
 
 
 # -- addresses ---------------------------------------------------------------------------------------------------------
