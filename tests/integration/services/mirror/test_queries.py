@@ -77,6 +77,7 @@ def test_a_copied_query_continues_at_its_translated_offsets(pair: ClusterPair, t
     early = target.logctl("sql", "query", "restart", "billed", "--from", "committed", "-y", code=1)
     assert "mirror failover" in early.err
     restart_as_advised(target, fail_over(target))
+    assert "lacks offsets" not in target.logctl("mirror", "verify").out
     sell(target, range(8, 10))
     with SqlServiceProcess(tmp_path / "sql-target", target.address):
         await_billed(target, range(10))

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from logctl.admin.listings.wording import counted
+from logctl.admin.plugins import group_prefixes
 from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -54,7 +55,10 @@ def missing_after_failover(now: GroupTranslation, is_moved: bool, stored: GroupR
         return _missing_unless_reached(
             now, ": the group has committed on the source since the failover read its offset"
         )
-    return _missing(now, ": the offset was deleted or has expired since the failover") if now.target is None else None
+    is_of_service = now.group.startswith(group_prefixes())  # a restarted query deletes its old group
+    if now.target is None and not is_of_service:
+        return _missing(now, ": the offset was deleted or has expired since the failover")
+    return None
 
 
 def _missing_unless_reached(now: GroupTranslation, reason: str) -> MissingOffset | None:
