@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import cache, cached_property, lru_cache
-from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.common.system.shell_words import quote
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.schemas.protobuf.fields import is_repeated

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from shlex import quote
 
 from logctl.admin.contexts.session import Session
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.system.shell_words import quote
 from logctl.services.sql.admin.definitions.rules import label
 from logctl.services.sql.admin.registry_schemas import level_remedy, registry_schemas
 from logctl.services.sql.model.continuous.plan import FormatOptions, QueryPlan, SqlRelation
