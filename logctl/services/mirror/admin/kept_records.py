@@ -84,8 +84,11 @@ def _passing_groups(
         if unread.records and not continues_before:
             passed.setdefault((entry.group, topic), {})[number] = unread
     for (group, topic), spans in passed.items():
-        consequence = _passed_warning(group, topic, spans)
-        yield consequence._replace(advice=with_commands_for(session.target, consequence.advice))
+        consequence = _passed_warning(group, topic, spans, "moves" if is_failover else "may move")
+        advice = with_commands_for(session.target, consequence.advice)
+        if not is_failover:  # a group that is behind at the failover reads the records itself
+            advice = f"replay nothing unless the failover's preview names this group too; then, {advice}"
+        yield consequence._replace(advice=advice)
     if groups.failures:
         yield unknown(f"other groups may pass kept records unread: no answer for {join_names(groups.failures)}")
 
@@ -98,12 +101,12 @@ def _read_to(entry: GroupTranslation, own: GroupRecord | None, earlier: GroupRec
     return (earlier.source_offset or 0) if earlier else 0
 
 
-def _passed_warning(group: str, topic: str, spans: Mapping[int, UnmatchedRecords]) -> Consequence:
+def _passed_warning(group: str, topic: str, spans: Mapping[int, UnmatchedRecords], verb: str) -> Consequence:
     records = sum(span.records for span in spans.values())
     places = (f"offsets {span.first} to {span.end - 1} of {topic}:{number}" for number, span in spans.items())
     offsets = ",".join(f"{number}:{span.first}-{span.end}" for number, span in spans.items())
     message = (
-        f"the mirror moves group {group} past up to {counted(records, 'kept record')} that only the target has, and "
+        f"the mirror {verb} group {group} past up to {counted(records, 'kept record')} that only the target has, and "
         f"that the group is not known to have read: {join_names(places, 10)}"
     )
     advice = (

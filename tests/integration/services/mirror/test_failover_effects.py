@@ -49,6 +49,7 @@ def test_a_group_that_passes_kept_records_is_named(pair: ClusterPair) -> None:
     a.logctl("mirror", "resume", "pay", "--mirror", "pay", "-y")
     pair.back.run_once(*options)
     (at_failover,) = previewed(a, "kept-records-passed", "failover", "pay")
+    assert ["replay nothing" in entry["advice"] for entry in (at_resume, at_failover)] == [True, False]
     for entry in (at_resume, at_failover):
         assert "group pg past up to 5 kept records" in entry["message"]
         assert "offsets 10 to 14 of pay:0" in entry["message"]
