@@ -22,7 +22,7 @@ _SHOWN: Final = 5
 
 
 class _Answers(NamedTuple):
-    """What the cluster has told in time. `alive`: by voter, whether the voter follows the leader."""
+    """The cluster's answers that came in time. `alive`: by voter, whether the voter follows the leader."""
 
     alive: Mapping[int, bool] = {}
     topics: Mapping[str, Topic] = {}

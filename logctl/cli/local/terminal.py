@@ -124,7 +124,7 @@ def carry_out_change(session: Session, operation: Operation, command: str = "log
 
 def offer_change(session: Session, operation: Operation | Unresolved, yes: bool) -> bool:
     """Show a change that follows a start, and carry it out if the operator agrees. Returns False, without a preview,
-    if nobody can be asked. Raises Declined for the answer no."""
+    if no prompt is possible. Raises Declined for the answer no."""
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.cli.shell.confirm import can_ask

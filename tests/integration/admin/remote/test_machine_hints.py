@@ -1,4 +1,4 @@
-"""What an operator is told about a wiped machine, a broker that is down, and the site's own login."""
+"""The messages about a wiped machine, a broker that is down, and the site's own login."""
 
 from __future__ import annotations
 
