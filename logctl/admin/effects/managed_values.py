@@ -16,7 +16,6 @@ from logctl.admin.journal.journal import Journal
 from logctl.admin.journal.owners import read_owners
 from logctl.admin.listings.wording import join_names
 from logctl.admin.team.field_values import changed_values, is_same
-from logctl.client.admin.configs import HELD_RETENTION
 from logctl.common.errors import AccessDenied, UsageError
 
 _RECENT_BYTES: Final = 512 << 10
@@ -28,20 +27,10 @@ def managed_value_consequences(plan: Plan, session: Session) -> Iterator[Consequ
     """Yield at most one warning about state files, and one about a reverted change."""
     if values := _new_values(plan):
         yield from _declared(values, session)
-        if not plan.undoes and plan.stored_in != "journal":
-            held = _held_topics(plan)
-            yield from _repeated({resource: new for resource, new in values.items() if resource not in held}, session)
-
-
-def _held_topics(plan: Plan) -> set[Resource]:
-    """Return the copies whose settings a mirror has replaced. A failover sets the earlier values again."""
-    return {
-        resource
-        for change in plan.changes
-        if change.resource.kind in LASTING_KINDS
-        for resource, _, old, _ in changed_values(change)
-        if old == HELD_RETENTION
-    }
+        # A larger task, such as a mirror's failover, sets values again that logctl itself has replaced meanwhile.
+        is_part_of_larger_task = any(change.resource.kind not in LASTING_KINDS for change in plan.changes)
+        if not (plan.undoes or plan.stored_in == "journal" or is_part_of_larger_task):
+            yield from _repeated(values, session)
 
 
 def _new_values(plan: Plan) -> _NewValues:

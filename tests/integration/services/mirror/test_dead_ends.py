@@ -69,12 +69,18 @@ def test_a_failback_stops_at_a_trimmed_record(pair: ClusterPair) -> None:
     assert "before the mirror had read that far" in copy(pair.back, "lost", code=1).err
 
 
-def test_a_failback_does_not_blame_another_tool_for_held_settings(pair: ClusterPair) -> None:
-    create(pair, "held")
-    pair.source.logctl("config", "set", "--topic", "held", "retention.ms=30d", "-y")
-    fail_over(pair, "held")
-    back = fail_over(pair.back, "held")
-    assert "another tool" not in back.out + back.err
+@pytest.mark.parametrize(
+    ("topic", "settings"),
+    [("held", ["retention.ms=30d"]), ("stamped", ["cleanup.policy=compact", "message.timestamp.type=LogAppendTime"])],
+)
+def test_no_failover_blames_another_tool_for_held_settings(pair: ClusterPair, topic: str, settings: list[str]) -> None:
+    create(pair, topic)
+    pair.source.logctl("config", "set", "--topic", topic, *settings, "-y")
+    fail_over(pair, topic)
+    for direction, mirror in (pair.back, topic), (pair, f"{topic}-again"), (pair.back, f"{topic}-again"):
+        direction.run_once("--mirror", mirror, "--topic", topic)
+        switch = direction.target.logctl("mirror", "failover", mirror, "--quiet-period", "1ms", "-y")
+        assert "another tool" not in switch.out + switch.err
 
 
 def test_a_killed_mirror_is_not_running_until_it_is_started_again(pair: ClusterPair) -> None:
