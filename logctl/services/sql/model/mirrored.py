@@ -17,11 +17,20 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
-from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 
 if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
     from logctl.services.mirror.model.local_copies import LocalCopies
+
+
+def definitions_mirror(mirrors: Iterable[LocalCopies]) -> LocalCopies | None:
+    """Return the mirror that has copied SQL definitions to this cluster, and has not failed over."""
+    for entry in mirrors:
+        definitions = entry.topics.get(DEFINITIONS_TOPIC)
+        if definitions is not None and definitions.has_records and not entry.phase.is_failed_over:
+            return entry
+    return None
 
 
 def origin_mirror(query: QueryDefinition, topic: str, mirrors: Iterable[LocalCopies]) -> LocalCopies | None:

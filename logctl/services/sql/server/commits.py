@@ -16,8 +16,13 @@ from logctl.common.errors import OperationFailed
 from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.formats.encoding import topic_partition
-from logctl.services.sql.model.mirrored import competing_mirror, origin_mirror, restart_command, skipping_advice
-from logctl.services.sql.model.mirrored_definitions import definitions_mirror
+from logctl.services.sql.model.mirrored import (
+    competing_mirror,
+    definitions_mirror,
+    origin_mirror,
+    restart_command,
+    skipping_advice,
+)
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
     QueryCheckpoint,

@@ -6,7 +6,7 @@ from logctl.services.mirror.admin.status import with_resume_flags
 from logctl.services.mirror.model.control import MirrorPhase
 from logctl.services.mirror.model.local_copies import LocalCopies, TopicCopy
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
-from logctl.services.sql.model.mirrored_definitions import definitions_mirror
+from logctl.services.sql.model.mirrored import definitions_mirror
 
 STANDBY = ClusterTarget(context="b")
 

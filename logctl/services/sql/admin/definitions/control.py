@@ -33,8 +33,7 @@ from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_w
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement
-from logctl.services.sql.model.mirrored import origin_mirror
-from logctl.services.sql.model.mirrored_definitions import definitions_mirror
+from logctl.services.sql.model.mirrored import definitions_mirror, origin_mirror
 
 
 class DropRelation(NamedTuple):
