@@ -90,8 +90,7 @@ class FileLocations:
         return file is not None and not os.path.lexists(file)
 
     def is_in_other_repository(self, claim: Claim) -> bool:
-        is_known = claim.tree.startswith(REPOSITORY) and any(tree.startswith(REPOSITORY) for tree in self._roots)
-        return is_known and claim.tree not in self._roots
+        return self._compares_repositories(claim) and claim.tree not in self._roots
 
     def has_other_parameters(self, claim: Claim) -> bool:
         return bool(claim.tree) and claim.parameters != self._parameters
@@ -99,8 +98,11 @@ class FileLocations:
     def may_be_read(self, claim: Claim) -> bool:
         """Whether an earlier command named the claim's file as this command names a file, and no repository shows that
         the files differ."""
-        is_decided = claim.tree.startswith(REPOSITORY) and any(tree.startswith(REPOSITORY) for tree in self._roots)
-        return claim.source in self._sources and not is_decided
+        return claim.source in self._sources and not self._compares_repositories(claim)
+
+    def _compares_repositories(self, claim: Claim) -> bool:
+        """Whether both the claim's file and one of the command's files are in a repository."""
+        return claim.tree.startswith(REPOSITORY) and any(tree.startswith(REPOSITORY) for tree in self._roots)
 
     def unread_siblings(self) -> Iterator[Path]:
         """Yield the other YAML and JSON files in the folders of the files."""
