@@ -409,7 +409,7 @@ class _Site:
         return inherited_settings(self._running.brokers, given, brokers or files)
 
     def _inherited(self, host: RemoteHost) -> dict[str, str]:
-        """Return what a new node takes from the other brokers. Its engine must know the setting."""
+        """Return what a new node takes from the other brokers. The node's engine must support the setting."""
         machine = self._found.machines[host.name]
         shared = self._of_peers(host, {*machine.settings, *host.settings, *self._given, *self._request.unset})
         return {name: text for name, text in shared.items() if not any(setting_mistakes(host, machine, {name: text}))}

@@ -293,5 +293,5 @@ def _flow_yaml(entry: Mapping[str, object]) -> str:
 
 
 def _has_field(entry: Applied, field: str) -> bool:
-    """Whether the record knows the field's last value. A restore writes a record without an owner, for a few fields."""
+    """Whether the record has the field's last value. A restore writes a record without an owner, for a few fields."""
     return field in entry.values or (bool(entry.owner) and field not in OPTIONAL)
