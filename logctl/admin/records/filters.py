@@ -2,7 +2,7 @@
 
 Shell patterns must match the whole of a key or header value, regular expressions anywhere in it. Bytes that are not
 UTF-8 take part as they are: each stands for a character that matches '?' and '.' and nothing else.
-A regular expression also sees a key or value without needless escapes of JSON, and as its schema decodes it.
+Both also see a key or value as its schema decodes it, and a regular expression without needless escapes of JSON.
 A key or value that was decoded to a JSON string matches by its text, and also with its quotes.
 
 A filter raises Unexamined for a key or value that should have been decoded and is not plain text, unless another filter
@@ -123,11 +123,12 @@ class Filters(NamedTuple):
         if self.tombstones:
             yield lambda record: record.value is None
         if matchers := list(map(text_matcher, self.keys)):
-            yield _of_key(matchers[0] if len(matchers) == 1 else lambda key: any(test(key) for test in matchers))
+            matches = matchers[0] if len(matchers) == 1 else lambda key: any(test(key) for test in matchers)
+            yield part_test(matches, KEY, decoder, lambda key: (matched_text(key),))
         if self.key_regex is not None:
-            yield regex_test(_expression("--key-regex", self.key_regex), KEY, decoder)
+            yield part_test(_expression("--key-regex", self.key_regex), KEY, decoder)
         if self.value_regex is not None:
-            yield regex_test(_expression("--value-regex", self.value_regex), VALUE, decoder)
+            yield part_test(_expression("--value-regex", self.value_regex), VALUE, decoder)
         for text in self.headers:
             yield _of_headers(text)
         if self.search is not None:
@@ -199,40 +200,41 @@ def string_of(data: bytes | None) -> str | None:
     return json.loads(data) if isinstance(data, DecodedJson) and data[:1] == b'"' else None
 
 
-def _of_key(matches: Matches) -> Keep:
-    def test(record: Record) -> bool:
-        if (key := record.key) is None:
-            return False
-        check_decoded(key, KEY)
-        return bool(matches(matched_text(key)) or ((text := string_of(key)) is not None and matches(text)))
+def decoded_spellings(record: Record, part: str, decoder: PayloadDecoder) -> tuple[str, ...]:
+    """Return how a key or value reads apart from its bytes: as the JSON that --decode prints, and last as the text of
+    that JSON if it is a string. Raises Unexamined, and the error of a registry that does not answer.
 
-    return test
+    A new spelling needs its condition in `row_bounds.py` too."""
+    check_decoded(data := getattr(record, part), part)
+    if (text := string_of(data)) is not None:
+        return (text,)
+    if not decoder.has_schema(data := getattr(decoder.described(record), part)):
+        return ()
+    try:
+        printed = decoder.printed(data)
+    except SchemaUnavailable as error:
+        raise error.cause from None
+    except ValueError as error:
+        if getattr(data, "id_header", None) is None:
+            if len(data) == LONG_BYTES or is_text(data, len(data)):
+                return ()
+        elif data[:1] == b"{" and is_text(data, len(data)):
+            return ()  # JSON may have inherited the header from the record that it was made of
+        raise Unexamined(f"the {part} was not decoded: {error}") from None
+    return (printed, json.loads(printed)) if printed[:1] == '"' else (printed,)
 
 
-def regex_test(matches: Matches, part: str, decoder: PayloadDecoder) -> Keep:
-    """Return the test of a regular expression in the key or the value. The test raises Unexamined, and the error of a
-    registry that does not answer. A new view needs its condition in `row_bounds.py` too."""
+def part_test(
+    matches: Matches, part: str, decoder: PayloadDecoder, stored: Callable[[bytes], Iterable[str]] = stored_texts
+) -> Keep:
+    """Return the test of whether any spelling of the key or the value matches. `stored` gives the spellings of the
+    stored bytes. The test raises as `decoded_spellings`."""
 
     def test(record: Record) -> bool:
         if (data := getattr(record, part)) is None:
             return False
         check_decoded(data, part)
-        if any(map(matches, stored_texts(data))) or ((text := string_of(data)) is not None and matches(text)):
-            return True
-        if not decoder.has_schema(data := getattr(decoder.described(record), part)):
-            return False
-        try:
-            printed = decoder.printed(data)
-            return bool(matches(printed) or (printed[:1] == '"' and matches(json.loads(printed))))
-        except SchemaUnavailable as error:
-            raise error.cause from None
-        except ValueError as error:
-            if getattr(data, "id_header", None) is None:
-                if len(data) == LONG_BYTES or is_text(data, len(data)):
-                    return False
-            elif data[:1] == b"{" and is_text(data, len(data)):
-                return False  # JSON may have inherited the header from the record that it was made of
-            raise Unexamined(f"the {part} was not decoded: {error}") from None
+        return any(map(matches, stored(data))) or any(map(matches, decoded_spellings(record, part, decoder)))
 
     return test
 

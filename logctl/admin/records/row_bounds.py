@@ -209,7 +209,9 @@ def _whole_part(term: FieldTerm) -> _Test:
         found = rows.flags(parts.row[parts.length == 0 if takes_only_empty else parts.length >= 0])
         has_texts = required[0].rows(rows)
         if term.sign == "~" and term.operand:
-            has_texts = has_texts | scan.with_escapes | scan.described(part)
+            has_texts = has_texts | scan.with_escapes
+        if term.operand:
+            has_texts = has_texts | scan.described(part)
         found &= has_texts
         if takes_null:
             found |= scan.nulls(part)

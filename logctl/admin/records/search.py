@@ -42,8 +42,9 @@ from logctl.admin.records.filters import (
     Keep,
     check_decoded,
     combined,
+    decoded_spellings,
     matched_text,
-    regex_test,
+    part_test,
     string_of,
 )
 from logctl.admin.records.literal_text import (
@@ -73,7 +74,7 @@ from logctl.admin.records.search_terms import (
 )
 from logctl.admin.records.search_tokens import ORDERS, STRING, SearchText, number_of
 from logctl.common.patterns import text_matcher
-from logctl.schemas.codecs.codec import NumberText
+from logctl.schemas.codecs.codec import NumberText, ProtobufDocument
 from logctl.wire.records import Record
 
 COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
@@ -230,7 +231,10 @@ def _test_of(term: Term, documents: _Documents) -> Keep:
         negated = _test_of(term.term, documents)
         return lambda record: not negated(record)
     if isinstance(term, TextTerm):
-        return _anywhere(containing(term.text, documents.decoder), documents)
+        shown = _anywhere(containing(term.text, documents.decoder), documents)
+        if not term.text.isidentifier():
+            return shown
+        return lambda record: shown(record) or _has_omitted_symbol(record.value, term.text, documents)
     if isinstance(term, RegexTerm):
         return _anywhere(_matching(re.compile(term.pattern, re.IGNORECASE | re.DOTALL), documents.decoder), documents)
     if isinstance(term, TimestampTerm):
@@ -252,6 +256,25 @@ def _anywhere(finds: Keep, documents: _Documents) -> Keep:
         return False
 
     return test
+
+
+def _has_omitted_symbol(value: bytes | None, name: str, documents: _Documents) -> bool:
+    """Whether a Protobuf value has an enum with this symbol as its default value, which its JSON omits."""
+    if value is None or not (getattr(value, "needs_schema", False) or documents.decoder.has_schema(value)):
+        return False
+    try:
+        document = documents.compared(value, VALUE)
+    except Unexamined:
+        return False
+    return isinstance(document, ProtobufDocument) and name.lower() in map(str.lower, _strings_of(document))
+
+
+def _strings_of(value: Any) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _strings_of(item)
 
 
 def _matching(pattern: re.Pattern[str], decoder: PayloadDecoder) -> Keep:
@@ -282,7 +305,7 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
     holds = value_test(term)
     if term.sign == "~" and term.operand and path is None:
         if field.part != HEADER:
-            return regex_test(re.compile(term.operand, re.DOTALL).search, field.part, documents.decoder)
+            return part_test(re.compile(term.operand, re.DOTALL).search, field.part, documents.decoder)
         return lambda record: any(
             name == field.header and value is not None and any(map(holds, stored_texts(readable_header(name, value))))
             for name, value in record.headers
@@ -298,11 +321,13 @@ def _compared(term: FieldTerm, documents: _Documents) -> Keep:
     def test(record: Record) -> bool:
         data = data_of(record)
         if path is None:
-            if term.operand:
-                check_decoded(data, field.part)
-            if (text := string_of(data)) is None:
-                return holds(None if data is None else matched_text(data))
-            spellings = (text,) if term.sign in ORDERS else (text, matched_text(data))
+            if data is None:
+                return holds(None)
+            needs_decoding = term.operand or string_of(data) is not None
+            decoded = decoded_spellings(record, field.part, documents.decoder) if needs_decoding else ()
+            spellings = (matched_text(data), *decoded)
+            if term.sign in ORDERS:
+                return holds(spellings[-1])
             return (all if term.sign == "!=" else any)(map(holds, spellings))
         if data is None or (document := document_of(data, field.part)) is _NO_DOCUMENT:
             return False

@@ -34,7 +34,7 @@ FORMAT_ADVICE: Final = (
     f"if the data has another format, name it with --value-format, --schema-file or --registry; {TOPIC_FORMAT_ADVICE}"
 )
 _BINARY_ADVICE: Final = {
-    "key": "name the keys' format with --key-format, such as long, or decode keys that have a schema with --decode-key",
+    "key": "name the keys' format with --key-format, such as long, or their schema with --key-schema-file",
     "value": FORMAT_ADVICE,
 }
 _HEADER_ADVICE: Final = "a filter with only the header's name finds the records that have the header"
@@ -78,8 +78,7 @@ class RecordSelection:
         self.mask_note = _mask_note(self.tree, reading.settings.masks)
         self.description = self.filters.description()
         is_masked = reading.masked is not None
-        decoding = self.tree if is_masked else self.filters._replace(key=None).tree()  # --key needs no schema
-        self._searched_parts = frozenset(_decoded_parts(decoding, is_masked))
+        self._searched_parts = frozenset(_decoded_parts(self.tree, is_masked))
 
     @property
     def binary_warning(self) -> str:
@@ -109,11 +108,11 @@ class RecordSelection:
             if name in self._text_headers and value and not is_text(readable_header(name, value), _PROBED_BYTES):
                 message = f"some {name} headers are binary, and were searched only as stored bytes"
                 self.binary_finding = f"{message}, so matches may be missing", _HEADER_ADVICE
-        for part, uses_schema in () if self.binary_finding else self._text_parts:
+        for part in () if self.binary_finding else self._text_parts:
             data, decoder = getattr(record, part), self.reading.decoder
             if not data or isinstance(data, DecodedJson | Undecodable) or is_text(data, _PROBED_BYTES):
                 continue
-            may_have_schema = uses_schema and not (part == "key" and len(data) == LONG_BYTES)
+            may_have_schema = not (part == "key" and len(data) == LONG_BYTES)
             if not (may_have_schema and decoder.has_schema(getattr(decoder.described(record), part) or b"")):
                 message = f"some {part}s are binary, and were searched only as stored bytes, so matches may be missing"
                 self.binary_finding = message, _BINARY_ADVICE[part]
@@ -173,13 +172,13 @@ def _mask_note(tree: Term | None, masks: Iterable[str]) -> str:
     return f"masked parts were not searched ({' '.join(rules)})" if rules else ""
 
 
-def _parts_read_as_text(tree: Term | None) -> Iterator[tuple[str, bool]]:
-    """Yield each whole key or value in which a term seeks a text, and whether binary data with a schema is fine."""
+def _parts_read_as_text(tree: Term | None) -> Iterator[str]:
+    """Yield each whole key or value in which a term seeks a text."""
     for term in simple_terms(tree):
         if isinstance(term, TextTerm | RegexTerm):
-            yield "value", True
+            yield "value"
         elif isinstance(term, FieldTerm) and term.field.part != "header" and term.field.path is None and term.operand:
-            yield term.field.part, term.field.part == "value" or term.sign == "~"
+            yield term.field.part
 
 
 def _headers_read_as_text(tree: Term | None) -> Iterator[str]:
@@ -194,9 +193,9 @@ def _decoded_parts(tree: Term | None, is_masked: bool) -> Iterator[str]:
     for term in simple_terms(tree):
         if isinstance(term, TextTerm | RegexTerm):
             yield from ("key", "value")
-        elif isinstance(term, FieldTerm) and term.field.part != "header":
-            is_regex = term.sign == "~" and bool(term.operand)
-            if is_masked or is_regex or term.field.path is not None:
+        elif isinstance(term, FieldTerm):
+            reads_content = is_masked or term.operand or term.field.path is not None
+            if reads_content and term.field.part != "header":
                 yield term.field.part
 
 

@@ -85,7 +85,7 @@ class _DecimalType(TypeCodec):
             raise DataMisfit(f"the Avro decimal has more than {_READ_BITS_MAX:,} bits, logctl's safety limit")
         reader.spend(0, self._scale)
         number = Decimal(f"{unscaled}E-{self._scale}")
-        return NumberText(f"{number:f}" if reader.exact else number)
+        return NumberText(f"{number:f}")
 
     def write(self, writer: AvroWriter, value: Any) -> None:
         if writer.has_base_types:

@@ -27,6 +27,7 @@ _VALUE_COST: Final = 16
 _COST_MIN: Final = 4 << 20
 _COST_MAX: Final = 96 << 20
 _COST_PER_BYTE: Final = 256
+_EXACT_DOUBLES_MAX: Final = 1 << 53
 
 
 class _Walk:
@@ -188,7 +189,10 @@ class IntegerType(TypeCodec):
         return number
 
     def write(self, writer: AvroWriter, value: Any) -> None:
-        writer.data += zigzag(codec.integer(value, self._bits))
+        number = codec.integer(value, self._bits)
+        if abs(number) > _EXACT_DOUBLES_MAX and "e" in getattr(value, "encoded_json", "").lower():
+            raise DataMisfit(f"a program such as jq may have rounded {codec.shown(value)}; write all of its digits")
+        writer.data += zigzag(number)
 
     def has_kind(self, value: Any) -> bool:
         return codec.is_number(value)
@@ -201,11 +205,9 @@ class FloatingType(TypeCodec):
 
     def read(self, reader: AvroReader) -> Any:
         number: float = self._layout.unpack(reader.take(self._layout.size))[0]
-        if not reader.exact:
-            return number
         if not math.isfinite(number):
             return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
-        if reader.is_avro_json:
+        if reader.exact and reader.is_avro_json:
             return exact_json.Number(_java_text(number))
         return codec.shortest_float(number) if self.name == "float" else number
 

@@ -125,3 +125,19 @@ def test_plain_json_that_was_not_decoded_is_searched_as_stored(choice, masks):
     for value, headers in ((b"\0\0\0\0\7x", ()), (b"{no", (("__value_schema_id", b"\0\0\0\0\7"),))):
         with pytest.raises(Unexamined):
             RecordSelection(reading, Filters(value_regex="z")).selected("t", Record(0, 0, None, value, headers))
+
+
+@pytest.mark.parametrize("parts", [(), ("value",)])
+def test_avro_numbers_compare_as_they_are_printed(tmp_path, parts):
+    fields = [{"name": "price", "type": "float"}, {"name": "rate", "type": DECIMAL | {"scale": 8}}]
+    schema = json.dumps({"type": "record", "name": "Fee", "fields": fields})
+    documents = [{"price": 49.9, "rate": "0.00000001"}, {"price": "Infinity", "rate": "1"}]
+    reading, values = topic(tmp_path / "f.avsc", schema, documents, parts=parts)
+    expected = {"$.price = 49.9": [0], "$.price <= 49.9": [0], "0.00000001": [0], '$.price == "Infinity"': [1]}
+    assert {search: found(reading, values, search) for search in expected} == expected
+
+
+@pytest.mark.parametrize("parts", [(), ("value",)])
+def test_a_text_finds_the_omitted_default_of_a_protobuf_enum(tmp_path, parts):
+    reading, values = topic(tmp_path / "o.proto", PROTO, ORDERS, parts=parts)
+    assert [found(reading, values, text) for text in ("new", "SENT", "EW", "paid")] == [[0], [1], [], [1]]

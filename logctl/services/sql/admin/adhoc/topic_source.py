@@ -183,6 +183,9 @@ class TopicSource:
                 "latest() takes the record with the latest timestamp, but compaction keeps a record in each partition, "
                 "and a tombstone deletes the key only in its own partition"
             )
+        if self._rows.has_quoted_keys:
+            remark = "the keys have a schema, so _key is JSON with quotes; compare or join (_key ->> '$') for the text"
+            notices.append(f"topic {self._topic}: {remark}")
         if self._has_repeated_headers:
             remark = "column _headers has only the last value of a repeated header; _header_list has all values"
             notices.append(f"topic {self._topic}: {remark}")

@@ -98,6 +98,8 @@ class TopicRows:
         self.fields = fields
         self.lacks_registry = False
         """Some values begin like those with a schema id, and no registry is known."""
+        self.has_quoted_keys = False
+        """The query reads `_key`, and a schema has decoded some keys to JSON strings."""
         self.invalid_sample = ""
         """Why a sampled value that begins like a JSON object is unreadable."""
         self._database = database
@@ -151,7 +153,8 @@ class TopicRows:
             chunk = chunk._replace(values=_or_stored(documents, chunk.values, unreadable))
         extra: dict[str, Any] = {"document": documents, "is_long": np.zeros(chunk.rows, np.int8)}
         if "_key" in layout.record_columns:
-            extra["shown_key"] = self.decoded_keys(chunk.keys)
+            keys = extra["shown_key"] = self.decoded_keys(chunk.keys)
+            self.has_quoted_keys |= keys is not chunk.keys and bool((_first_bytes(keys) == ord('"')).any())
         if key_ids is not None:
             chunk = chunk._replace(keys=key_ids)
         has_repeated = False
