@@ -111,6 +111,13 @@ class Table:
             self._warn(sentence)
 
     def _record(self, cells: dict[str, str], line: int) -> text.Parsed:
+        if guarded := next((cell for cell in cells.values() if cell != unmarked(cell)), None):
+            self._warn_once(
+                "guarded",
+                f"line {line}: the apostrophe of {guarded[:40]!r} only keeps a spreadsheet from reading a formula; "
+                "such apostrophes are left out",
+            )
+            cells = {name: unmarked(cell) for name, cell in cells.items()}
         fields: dict[str, Any] = {name: None if cell == self._options.null else cell for name, cell in cells.items()}
         for name in self._json:
             cell = cells[name].strip()

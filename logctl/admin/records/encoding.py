@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
+from functools import cached_property
 from typing import Any, Final, NamedTuple, TypeVar
 
 from logctl.admin.records.schemas import RecordSchemas, UnusableSchema, in_avro_json
@@ -138,7 +140,10 @@ def _message_named(schema: RegisteredCodec, name: str) -> str:
 class PartEncoder:
     """Encodes the keys or the values of input lines: all with the chosen schema, or without a choice those that name a
     schema id. `schemas` is called when the registry is first needed; a choice of a file with an id uses `known`, which
-    may lack a registry."""
+    may lack a registry.
+
+    An exported line that does not fit the latest version of the chosen subject gets the newest version that it fits,
+    because an export holds the records of several versions. `note` is called once for each such version."""
 
     def __init__(
         self,
@@ -147,10 +152,13 @@ class PartEncoder:
         schemas: Callable[[], RecordSchemas],
         style: EncodingStyle,
         known: RecordSchemas,
+        note: Callable[[str], None],
     ) -> None:
         self._part = part
         self._schemas = schemas
         self._style = style
+        self._choice, self._note = choice, note
+        self._noted: set[int] = set()
         self.chosen = choice and PayloadEncoder(known if choice.file else schemas(), choice, style)
 
     def encoded(self, record: NewRecord, number: int) -> NewRecord:
@@ -171,8 +179,35 @@ class PartEncoder:
         try:
             return encoder.encoded(record, self._part, getattr(data, "message", ""))
         except ValueError as error:
+            if schema_id is not None and (earlier := self._in_earlier_version(record, number)) is not None:
+                return earlier
             flag = "--encode" if self._part == "value" else "--encode-key"
             hint = f"if the line's schema id comes from another registry, give {flag} to use the topic's schema"
             raise UsageError(
                 encoder.misfit(self._part, error), "" if self.chosen else hint, where=f"line {number}"
             ) from None
+
+    def _in_earlier_version(self, record: NewRecord, number: int) -> NewRecord | None:
+        """Return the record in the newest earlier version of the subject that it fits; None if it fits none."""
+        for version, encoder in self._earlier_versions:
+            try:
+                encoded = encoder.encoded(record, self._part, getattr(getattr(record, self._part), "message", ""))
+            except ValueError:
+                continue
+            if version not in self._noted:
+                self._noted.add(version)
+                self._note(f"line {number}: the {self._part} fits no later schema, so such lines get version {version}")
+            return encoded
+        return None
+
+    @cached_property
+    def _earlier_versions(self) -> list[tuple[int, PayloadEncoder]]:
+        """The usable earlier versions of the subject, the newest first; none if the operator has named one schema."""
+        choice, encoders = self._choice, []
+        if choice is None or choice.file or choice.id is not None or choice.version is not None:
+            return []
+        for version in reversed(self._schemas().versions_of(choice.subject)[:-1]):
+            with suppress(OperationFailed, UsageError):
+                encoder = PayloadEncoder(self._schemas(), choice._replace(version=version), self._style)
+                encoders.append((version, encoder))
+        return encoders

@@ -211,6 +211,11 @@ class RecordSchemas:
         with self._lock:
             return self._ask(lambda registry: self._watched(_of_subject(registry, subject, version)))
 
+    def versions_of(self, subject: str) -> list[int]:
+        """Return the subject's versions, the oldest first. Raises as `of_id`."""
+        with self._lock:
+            return self._ask(lambda registry: registry.versions(subject))
+
     def register(self, subject: str, source: SchemaSource) -> RegisteredCodec:
         """Add the schema to the subject, unless the subject has it. Raises as `of_id`."""
         with self._lock:

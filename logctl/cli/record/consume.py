@@ -6,7 +6,6 @@ What the command works with is imported when it runs: its help and its usage err
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
 from enum import Enum
 from functools import partial
 from types import SimpleNamespace
@@ -297,6 +296,7 @@ def consume_command(
 def _consume(session: Session, given: SimpleNamespace) -> int | None:
     """`given` has the parameters of the command."""
     from logctl.cli.record.output import read_records
+    from logctl.cli.record.topic_choice import chosen_topics
     from logctl.cli.record.unused_options import warn_of_consume_options
 
     sources = {name: given.place.get_parameter_source(name) for name in vars(given)}
@@ -321,26 +321,26 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     options = _options(session, span, partitions, at_most, given.isolation, given.follow, idle)
     _note_times(session, given, options)
     options = _with_offsets(options, given.offsets, given.group)
-    chosen, matches = _topics(session, names, given.include)
+    topics = chosen_topics(session, names, given.include)
     if selection is not None:
         from logctl.admin.records.masked_record import reversibly
         from logctl.cli.record.decoded import ReportedSelection
 
-        selection.reading.connect(session, chosen)
+        selection.reading.connect(session, topics.names)
         decoding = ReportedSelection(selection, given.group, given.skips_unreadable)
         printed = printed._replace(decoding=decoding, span=_span_text(given, options))
         if selection.reading.masked is not None:
             printed = printed._replace(write=reversibly(printed.write))
-    options = options._replace(wants_topic=matches)
+    options = options._replace(wants_topic=topics.matches)
     is_export = form in (RecordForm.JSON, RecordForm.CSV) and given.shape is None and not given.formatter
     printed = printed._replace(is_newest=given.newest is not None, is_export=is_export)
     warn_of_consume_options(given, typed, _shape(given))
     if not is_shared:
-        return read_records(session, given.group, chosen, options, printed, given.count)
+        return read_records(session, given.group, topics.names, options, printed, given.count) or topics.exit_code
     from logctl.cli.record.share_reading import ShareChoice, consume_shared
 
     choice = ShareChoice(given.share_group, given.release, given.reject, given.rejects_undecodable)
-    return consume_shared(session, choice, chosen, options, printed)
+    return consume_shared(session, choice, topics.names, options, printed) or topics.exit_code
 
 
 def _span(given: SimpleNamespace, typed: set[str]) -> tuple[str, str | None]:
@@ -453,26 +453,6 @@ def _check_newest(given: SimpleNamespace) -> None:
 def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:
     if group is not None and (count or partitions):
         raise UsageError(f"--group cannot be combined with {'--count' if count else '--partition'}")
-
-
-def _topics(session: Session, given: list[str], include: str | None) -> tuple[list[str], Callable[[str], bool] | None]:
-    """The topics that are named or matched (internal topics only by name), and a test for the names of later topics.
-    Raises OperationFailed when a pattern matches none."""
-    from logctl.admin.topics.topics import TopicSelection
-    from logctl.client.names import is_internal, no_match
-
-    selection = TopicSelection(tuple(given), None if include is None else include.replace(",", "|"))
-    selection.check()
-    if not selection.patterns():
-        return given, None
-    existing = [one.name for one in session.cluster.refresh(session.deadline, None).topics if not is_internal(one)]
-    findings = selection.findings(existing)
-    if unmatched := [finding for finding in findings if finding.is_unmatched]:
-        raise no_match(unmatched)
-    for finding in findings:
-        session.front_end.warn(finding.sentence)
-    chosen = [*selection.exact(), *(name for name in sorted(existing) if selection.includes(name, False))]
-    return list(dict.fromkeys(chosen)), lambda name: selection.includes(name, False)
 
 
 def _options(

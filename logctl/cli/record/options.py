@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import os
 from enum import Enum
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from logctl.common.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+_INPUT_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".csv", ".txt")
 
 
 class Compression(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -108,3 +114,12 @@ def one_topic(argument: str | None, option: str | None) -> str:
     if len(named) > 1:
         raise UsageError(f"two topics were named: {' and '.join(named)}; this command takes only one topic")
     return named[0]
+
+
+def refuse_file_as_topic(session: Session, topic: str) -> None:
+    """Raise UsageError if the topic's name is that of an input file, and the cluster has no such topic."""
+    if not (topic.lower().endswith(_INPUT_SUFFIXES) and os.path.isfile(topic)):
+        return
+    if all(found.name != topic for found in session.cluster.refresh(session.deadline, None).topics):
+        hint = f"name the topic before the file: `logctl record produce TOPIC {topic}`"
+        raise UsageError(f"{topic} is a file, and the cluster has no such topic", hint)

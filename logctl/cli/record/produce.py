@@ -21,6 +21,7 @@ from logctl.cli.record.options import (
     NullValue,
     as_bytes,
     one_topic,
+    refuse_file_as_topic,
     topics_and_partitions,
 )
 from logctl.cli.shell.command import streaming
@@ -218,6 +219,8 @@ def produce_command(
     schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, partition, inputs = _destination_and_files(topic, named, partition, files or [])
+    if not inputs and value is None:
+        refuse_file_as_topic(session, topic)
     shape = _Shape(json_lines, as_new, raw_input, reader, value, csv, key_column, json_columns)
     if not raw_input:
         applies = key_form is None and _has_keys(plain, shape), value_form is None

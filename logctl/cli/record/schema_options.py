@@ -214,7 +214,8 @@ def record_encoder(
         from logctl.admin.records.record_view import record_view
 
         known = record_view().connect(session.renewed()).schemas
-    keys, values = (PartEncoder(part, choice, schemas, style, known) for part, choice in choices.items())
+    note = session.front_end.note
+    keys, values = (PartEncoder(part, choice, schemas, style, known, note) for part, choice in choices.items())
     for file in () if known.has_registry else with_id:
         session.front_end.warn(unchecked_id(file, "no schema registry is known"))
     types = {encoder.chosen.schema.schema_type for encoder in (keys, values) if encoder.chosen}

@@ -45,6 +45,7 @@ class NewestConsumer(Consumer):
         super().__init__(cluster, topics, options)
         self._count = options.at_most
         self._options = options._replace(at_most=None)
+        self._last_matches: dict[TopicPartition, Record] = {}
 
     def read(self) -> Iterator[Delivered | Notice]:
         """Yield an empty delivery for each batch that is read, and then the records. Raises as `Consumer.read`."""
@@ -66,12 +67,28 @@ class NewestConsumer(Consumer):
         for ((topic, number), batch), run in groupby(sorted(kept), lambda entry: (entry.place, entry.batch)):
             self.batch = batch
             yield Delivered(topic, number, [entry.record for entry in run])
+        yield from self._superseded(kept)
+
+    def _superseded(self, kept: list[_Kept]) -> Iterator[Notice]:
+        """Yield a notice if the last match of a partition was left out, although it has the key of a kept record."""
+        delivered = {(entry.place, entry.offset) for entry in kept}
+        for entry in kept:
+            last, (topic, number) = self._last_matches[entry.place], entry.place
+            if last.key is not None and last.key == entry.record.key and (entry.place, last.offset) not in delivered:
+                yield Notice(
+                    f"{topic}:{number} has a later record with the key of offset {entry.offset}: offset {last.offset} "
+                    "has an older timestamp, but holds the key's current value"
+                )
+                return
 
     def _keep_newest(self, kept: list[_Kept], event: Delivered) -> None:
         """Add the records to the heap, whose first entry is the oldest."""
+        place = event.topic, event.partition
         for record in event.records:
+            if record.offset >= self._last_matches.get(place, record).offset:
+                self._last_matches[place] = record
             add = heapq.heappush if len(kept) < self._count else heapq.heappushpop
-            add(kept, _Kept(record.timestamp, (event.topic, event.partition), record.offset, record, self.batch))
+            add(kept, _Kept(record.timestamp, place, record.offset, record, self.batch))
 
     def _after(self, timestamp_ms: int, unread: dict[TopicPartition, Range]) -> dict[TopicPartition, Range]:
         """Return the parts of the ranges that may hold a record after this time."""

@@ -423,3 +423,29 @@ def test_schema_ids_in_headers_as_java_writes_them(logctl, record, registry, top
     stored = record("consume", topic, "-o", "json").out
     parts = [[item[name] for name in ("key", "value", "headers")] for item in map(json.loads, stored.splitlines())]
     assert parts == parts[: len(case["records"])] * 3
+
+
+def test_a_key_with_a_schema_is_found_by_its_text(logctl, record, registry, topic):
+    registry.register(f"{topic}-key", '"string"')
+    for key in ("c-1042", "c-7"):
+        assert record("produce", topic, "--encode-key", "-k", json.dumps(key), "--value", "{}").code == 0
+    for options in (("--key", "c-1042"), ("--search", "key=c-1*"), ("--search", "key != c-7")):
+        done = record("consume", topic, "--count", *options)
+        assert (done.out, "warning" in done.err) == ("1\n", False)
+    query = f"""select count(*) from "{topic}" where (_key ->> '$') = 'c-1042'"""
+    done = logctl("sql", query, "-o", "csv", env={"LOGCTL_REGISTRY_URL": registry.url})
+    assert (done.out.split()[-1], "_key is JSON with quotes" in done.err) == ("1", True)
+
+
+def test_exported_lines_get_the_newest_version_that_they_fit(record, registry, topic):
+    ids = [registry.register(f"{topic}-value", NUMBER | {"fields": [{"name": name, "type": "int"}]}) for name in "ab"]
+    lines = "".join(json.dumps({"value": {name: 1}, "value_schema_id": 9999}) + "\n" for name in "ab")
+    assert record("produce", topic, "--json", "--encode", "--schema-version", "2", stdin=lines).code == 2
+    assert "such lines get version 1" in record("produce", topic, "--json", "--encode", stdin=lines).err
+    assert sorted(int.from_bytes(value[1:5]) for _, value in read_bytes(record, topic)) == ids
+
+
+def test_a_long_that_another_program_has_rounded_is_refused(record, registry, topic):
+    registry.register(f"{topic}-value", '"long"')
+    done = record("produce", topic, "--encode", "--value", "1.79e+18")
+    assert (done.code, "may have rounded 1.79e+18" in done.err) == (2, True)

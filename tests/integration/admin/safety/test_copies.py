@@ -120,3 +120,46 @@ def test_dead_letters_of_a_missing_origin_can_be_sent_later(logctl, fill, copied
     logctl("topic create @-gone")
     assert "has already copied" not in logctl(f"{command} -y").err
     assert (logctl("record consume @-gone").out.split(), copied()) == (["0", "2"], [1])
+
+
+@pytest.mark.parametrize("first", ["--key key-3", "--offsets 0:2-4", "--offsets 0:2-5 --key key-3"])
+def test_the_hints_after_a_partial_copy_bring_each_record_once(logctl, fill, copied, first):
+    fill(numbered(6))
+    logctl(f"{COPY} {first} -y")
+    for _ in range(2):
+        warning = logctl(f"{COPY} --group @ --dry-run").err
+        for command in re.findall(r"run `logctl (.*?)`", warning):
+            logctl(f"{command} -y")
+        if "--from end" in warning:
+            break
+    assert "--from end" in warning
+    assert copied() == list(range(6))
+
+
+def test_a_loaded_table_loses_the_apostrophes_that_guard_against_formulas(logctl, tmp_path):
+    (path := tmp_path / "rows.csv").write_text("phone,seat,note\n'+4917,'-,'twas\n")
+    assert "such apostrophes are left out" in logctl(f"record produce @ {path} --csv").err
+    assert logctl("record consume @").json == {"phone": "+4917", "seat": "-", "note": "'twas"}
+
+
+def test_an_input_file_is_not_taken_for_a_new_topic(logctl, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "export.json").write_text("{}")
+    assert "record produce TOPIC export.json" in logctl("record produce --json export.json", 2).err
+    assert "export.json" not in logctl("topic list").out
+
+
+def test_the_newest_record_of_a_key_names_a_later_record_with_an_older_timestamp(logctl):
+    logctl("record produce @:0 -k a --value deleted --timestamp 1h")
+    assert "later record" not in logctl("record consume @ --key a --newest 1").err
+    logctl("record produce @:0 -k a --value restored --timestamp 2h")
+    assert "offset 1 has an older timestamp" in logctl("record consume @ --key a --newest 1").err
+
+
+def test_a_pattern_reads_the_topics_that_the_user_may_read(logctl, fill):
+    fill(numbered(2))
+    logctl("record produce @-out --value secret")
+    logctl("acl grant --principal User:ANONYMOUS --topic @-out --operation describe")
+    result = logctl("record consume @ @-o* --count", 4)
+    assert (result.out, f"may not read: topic {logctl.topic}-out" in result.err) == ("2\n", True)
+    logctl("record consume @-o*", 8)
