@@ -56,6 +56,7 @@ _REQUEST_BYTES_MIN: Final = 8
 PRODUCE: Final = 0
 OFFSET_COMMIT: Final = 8
 HEARTBEAT: Final = 12
+_JOIN_AND_SYNC_GROUP: Final = (11, 14)
 DELAYED_MAX: Final = 1000
 """A delayed response takes some 300 bytes."""
 
@@ -132,6 +133,11 @@ class Connection:
     def idle(self) -> bool:
         """The peer waits for no response."""
         return self.parked is None and self.out is None and not self.held and not self.new
+
+    @property
+    def awaits_rebalance(self) -> bool:
+        """The peer waits for the other members of its group, who cannot reach a node that stops."""
+        return self.parked is not None and self.parked.api_key in _JOIN_AND_SYNC_GROUP
 
     # Receiving.
 

@@ -171,7 +171,9 @@ class Server:
 
     def _quiet(self) -> bool:
         busy = self.ticking or self._rounds.is_busy or self.broker.appends.dirty
-        return not busy and all(connection.idle for connection in self.connections.values())
+        return not busy and all(
+            connection.idle or connection.awaits_rebalance for connection in self.connections.values()
+        )
 
     def forget_paths(self) -> None:
         """What peers may do has changed: their next requests go through the general path again."""
