@@ -69,7 +69,7 @@ def with_reserve(path: str | Path, size_bytes: int, write: Callable[[], Result])
 
 def write_with_reserve(path: Path, text: str, mode: int = 0o600) -> None:
     """Replace a small file of a log directory or data folder, also on a full volume. Raises OSError."""
-    with_reserve(path, len(text), partial(atomic_write, path, text, mode))
+    with_reserve(path, len(text), partial(atomic_write, path, text, mode, durable=True))
 
 
 def _reserve_files(folder: Path) -> Iterator[Path]:
