@@ -22,7 +22,7 @@ from typing import Final, Protocol
 
 from logctl.common.errors import Declined, OperationFailed
 from logctl.common.node_description import LocalNode
-from logctl.local import folder_copies, local_nodes
+from logctl.local import folder_copies, local_nodes, volumes
 from logctl.local.lost_nodes import lost_nodes
 from logctl.local.node_engines import engine_of, is_switched, load_engines
 from logctl.local.reporter import Reporter
@@ -77,6 +77,8 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
     """Start the nodes of the folder that do not run yet, and call `on_ready` when they answer. Without `flags.detach`,
     return only when they have stopped. `flags.engine`: the result of `engine_choice.prepare_folder`, or None."""
     _refuse_lost_nodes(folder, flags.node_id)
+    if unmounted := volumes.check_volumes(folder, yes=flags.yes):
+        reporter.warn(unmounted)
     if copy := folder_copies.as_copy(folder):
         copy.separate()
         reporter.note(copy.text)
@@ -88,6 +90,7 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
     with suppress(OperationFailed):  # the start reports a folder that cannot be written
         make_folder(folder)
         folder_copies.note_location(folder)
+        volumes.note_volumes(folder)
     if plan.run_in_foreground is not None and not plan.detach:
         plan.run_in_foreground(on_ready)
         return
@@ -102,6 +105,7 @@ def start(folder: Path, flags: StartFlags, reporter: Reporter, on_ready: OnReady
                 starts += wave
         with suppress(OperationFailed):  # a new folder has its cluster id only now
             folder_copies.note_location(folder)
+            volumes.note_volumes(folder)
         on_ready(plan.ready._replace(addresses=plan.ready.addresses or starts[0].node.addresses))
         if not plan.detach:
             stay(starts, reporter)

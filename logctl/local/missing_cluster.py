@@ -5,13 +5,12 @@ The former cluster id comes from `location.json`, or for a folder of an earlier 
 
 from __future__ import annotations
 
-import os
 import re
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.local import folder_copies, known_folders, local_nodes, start_options
+from logctl.local import folder_copies, local_nodes, start_options
 from logctl.local.lost_nodes import lost_nodes
 
 _STARTED: Final = re.compile(r"Node \d+ of cluster (\S+) is starting")
@@ -35,19 +34,6 @@ def missing_cluster_warnings(folder: Path) -> list[str]:
         f"to get the topics back, stop any new nodes with `logctl down{flag}`, put the former log directories in the "
         f"place of {local_nodes.log_dir_of(folder, 1)} and any others, and run `logctl up{flag}`; or restore a backup "
         "into the empty cluster, as `logctl backup restore --help` shows",
-    ]
-
-
-def missing_folder_warnings(folder: Path) -> list[str]:
-    """Return a warning if this user has started nodes in the folder, and the whole folder is gone. The start of any
-    other folder forgets the folders that are gone."""
-    if os.path.exists(folder) or os.path.realpath(folder) not in map(os.path.realpath, known_folders.remembered()):
-        return []
-    flag = local_nodes.data_flag(folder)
-    return [
-        f"{folder} held a cluster, but the folder no longer exists, so this command creates a new, empty cluster; "
-        f"the folder's volume may be unmounted: in that case run `logctl down{flag}`, mount the volume, and run "
-        f"`logctl up{flag}`"
     ]
 
 

@@ -17,10 +17,11 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, UsageError
 from logctl.local import known_folders, lifecycle, local_nodes
 from logctl.local.metrics_ports import with_metrics
-from logctl.local.missing_cluster import missing_cluster_warnings, missing_folder_warnings
+from logctl.local.missing_cluster import missing_cluster_warnings
 from logctl.local.start_flags import StartFlags, given_settings
 from logctl.local.start_options import load
 from logctl.local.tier_store import prepare_store, with_store
+from logctl.local.volumes import check_volumes
 
 Data = Annotated[
     Path | None,
@@ -216,8 +217,7 @@ def up(
     if settings and not insecure:
         _confirm_open_listeners(folder, settings)
     if folder is not None:
-        for warning in missing_folder_warnings(folder.absolute()):
-            warn(warning)
+        check_volumes(folder.absolute(), yes=yes)  # before anything is written to the folder
         confirm_empty_start(missing_cluster_warnings(folder.absolute()), yes=yes)
         confirm_losses(folder_losses(folder.absolute(), flags), yes=yes)
     flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)

@@ -1,6 +1,7 @@
 """Commands that meet another cluster or data folder than the operator means."""
 
 import json
+import os
 import shutil
 
 import pytest
@@ -84,12 +85,20 @@ def test_node_stop_finds_the_folder_of_the_context_and_down_only_names_it(folder
     assert not local_nodes.running_in(folder)
 
 
-def test_a_start_warns_if_a_known_folder_is_gone(folder):
-    up = ("up", "--data", str(folder), "--port", str(free_port()), "--detach")
-    assert "unmounted" not in run(*up).err
-    logctl(f"down --data {folder}")
-    assert "unmounted" not in run(*up).err
+@pytest.mark.parametrize("nodes", [1, 2])
+def test_a_start_is_refused_while_the_volume_is_not_mounted(folder, monkeypatch, nodes):
+    mounted = {str(folder.parent.resolve()), "/"}
+    monkeypatch.setattr(os.path, "ismount", lambda path: str(path) in mounted)
+    up = f"up --data {folder} --port {free_port()} --nodes {nodes} --detach"
+    logctl(up)
     logctl(f"down --data {folder}")
     shutil.rmtree(folder)
-    started = run(*up)
-    assert (started.code, "unmounted" in started.err) == (0, True)
+    assert "volume" not in logctl(up).err
+    logctl(f"down --data {folder}")
+    shutil.rmtree(folder)
+    mounted = {"/"}
+    assert "which is not mounted now" in logctl(up, 5).err
+    assert not folder.exists()
+    assert "would hide the records" in logctl(f"{up} -y").err
+    logctl(f"down --data {folder}")
+    assert "volume" not in logctl(up).err
