@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol, run
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Severity
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, merged
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic, merged
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.common.errors import LogctlError, UsageError
@@ -101,6 +101,8 @@ class StateFiles(NamedTuple):
     """The drift that the plan reverts or keeps; None until a stored plan is compared again."""
     edits: tuple[Difference, ...] = ()
     declared: Collection[Resource] = ()
+    adopted_topics: Sequence[Topic] = ()
+    """The existing topics that the files declare, and that the last apply did not."""
     consequences: tuple[Consequence, ...] = ()
     unprompted_refusal: LogctlError | None = None
 
@@ -281,6 +283,7 @@ def merge_plans(title: str, plans: Sequence[Plan], cluster_id: str | None = None
         wants=wants._replace(settings=settings, configs=wants.configs or settings != wants.settings),
         summary=tuple(line for plan in plans for line in plan.summary),
         aims=_merged_aims([{}, *(plan.aims for plan in plans)]),
+        needs_confirmation=any(plan.needs_confirmation for plan in plans),
         not_undone=tuple(sentence for plan in plans for sentence in plan.not_undone),
     )
 

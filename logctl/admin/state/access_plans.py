@@ -122,7 +122,8 @@ def _logins(wanted: DeclaredUser, missing: list[str], user: User | None, snapsho
         else:
             seen = {wanted.name: {"mechanisms": now}}
             states = {**snapshot.states, users.EVERY: {"users": seen}}
-            yield users.AlterUser(wanted.name, credential).plan(snapshot._replace(states=states))
+            alteration = users.AlterUser(wanted.name, credential, is_new_user=user is None)
+            yield alteration.plan(snapshot._replace(states=states))
         now[mechanism] = credential.iterations
 
 

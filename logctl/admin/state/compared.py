@@ -99,6 +99,9 @@ def undeclared_resources(
         present: Values = _EXISTS
         entry: dict[str, Any] = thing._asdict() if isinstance(thing, Rule) else {"name": name}
         if section == "topics":
+            marker = marker_of(snapshot.topics[name].configs or {})
+            if marker and marker.purpose != "restore" and not temporary.is_restoring(snapshot.topics[name]):
+                continue  # its deletion has begun, so the closing settings are no hotfix
             present = _topic_values(snapshot.topics[name], temporary)
             entry |= {field: int(count) for field in COUNTS if (count := present.get(field))}
             entry["configs"] = {key: value for key, value in present.items() if key not in (EXISTENCE, *COUNTS)}

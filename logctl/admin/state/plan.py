@@ -151,6 +151,7 @@ class ApplyState(NamedTuple):
             drift=drift,
             edits=edits,
             declared={resource_of(item.kind, str(item.wanted)) for item in self.declared.items},
+            adopted_topics=self._adopted_topics(snapshot, last),
             consequences=(
                 *first_apply_warnings(edits, last, self.on_drift),
                 *rival_warnings((*edits, *drift), last),
@@ -161,6 +162,11 @@ class ApplyState(NamedTuple):
         if plan.steps and last.commits.missing:
             files = of_outdated_checkout(files, last)
         return plan._replace(state_files=files, warnings=(*plan.warnings, *unused_reverts(drift, self.reverts)))
+
+    def _adopted_topics(self, snapshot: Snapshot, last: LastApplied) -> list[Topic]:
+        recorded = {name for name, entry in last.entries.items() if entry.declared}
+        names = (item.wanted.name for item in declared_topics(self.declared))
+        return [snapshot.topics[name] for name in names if name in snapshot.topics and f"topic/{name}" not in recorded]
 
     def _chosen_additions(self, comparison: Comparison) -> dict[str, list[str]]:
         """Return the added fields of the resources that --revert-drift names."""

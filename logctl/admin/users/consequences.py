@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple, TypeVar
 
 from logctl.admin.acls.acls import list_rules
+from logctl.admin.acls.explanations import acl_command
 from logctl.admin.acls.kept_access import planned_rules
 from logctl.admin.acls.rules import Filter
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
@@ -114,10 +115,12 @@ def _belongings(
     cluster, deadline = session.cluster, session.deadline
     belongings: dict[str, list[_Belonging]] = {}
     revoked = set(planned_rules(plan, "acl.revoke"))
+    has_wanted_acls = bool(plan.state_files or planned_rules(plan, "acl.grant"))  # which a removal must spare
     for rule in read("ACLs", lambda: list_rules(cluster, Filter(), deadline)):
         if rule.principal in principals and rule not in revoked:
             argument = "deny_principal" if rule.permission == "deny" else "principal"
-            removal = find("acl", "revoke").command_line({argument: [rule.principal]})
+            whole_principal = find("acl", "revoke").command_line({argument: [rule.principal]})
+            removal = acl_command("revoke", rule) if has_wanted_acls else whole_principal
             belongings.setdefault(rule.principal, []).append(_Belonging("ACL", str(rule), removal))
     for quota in _remaining(plan, read("quotas", lambda: list_quotas(cluster, deadline))):
         user = dict(quota.subject.parts).get("user")

@@ -200,10 +200,11 @@ class CreateUser(NamedTuple):
 
 class AlterUser(NamedTuple):
     """Give a user another password, or one for another mechanism besides those it has. The old password cannot be read,
-    so the change cannot be undone."""
+    so the change cannot be undone. `is_new_user`: the same plan creates the user with this password."""
 
     name: str
     credential: Credential
+    is_new_user: bool = False
 
     def check(self) -> None:
         check_name(self.name)
@@ -223,7 +224,8 @@ class AlterUser(NamedTuple):
         if fresh:
             arguments = DeleteUserArguments(name=self.name, mechanisms=mechanisms)
             undo = Undo(delete.name, f"delete the {mechanisms[0]} password of user {self.name}", arguments)
-        if kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
+        kept = ", ".join(name for name in user.mechanisms if name not in mechanisms)
+        if kept and not self.is_new_user:
             warnings += (f"the old password for {kept} stays valid until it is deleted or replaced",)
         article = "a" if fresh else "a new"
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"

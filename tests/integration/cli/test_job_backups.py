@@ -9,6 +9,8 @@ from integration.admin.team.test_unmerged import Repository
 from support.clusters.node import running_node
 from support.team import Operator
 
+from logctl.admin.configs.closing_marker import marked
+
 VARIABLE = "LOGCTL_BACKUP_STORE"
 
 
@@ -135,3 +137,28 @@ def test_an_outdated_clone_lowers_no_retention_unasked(job, tmp_path):
     clone.git("update-ref", "refs/remotes/origin/main", "HEAD")
     assert "older than commit" in job(*words, code=5).err
     job(*words, "--on-drift", "revert")
+
+
+def test_a_topic_that_a_producer_created_again_is_adopted_with_its_restore(job, store):
+    job.env[VARIABLE] = store
+    apply(job, "late", "old")
+    job("record", "produce", "late.old", "--timestamp", "1m", stdin=b"a\n")
+    apply(job, "late", "new")
+    job("record", "produce", "late.old", stdin=b"b\n")
+    (path := job.home.parent / "late.yaml").write_text(path.read_text().replace(".new", ".old"))
+    [command] = printed_restores(job("state", "plan", path))
+    job(*command, "-y")
+    assert job("record", "consume", "late.old").out.split() == ["a", "b"]
+    assert not printed_restores(job("state", "plan", path))
+
+
+def test_the_next_job_finishes_a_deletion_whose_topic_is_closed(node, job, tmp_path):
+    apply(job, "shut", "old")
+    client = admin.AdminClient({"bootstrap.servers": node.address})
+    [setting] = marked({}, "deletion").items()
+    entry = admin.ConfigEntry(*setting, incremental_operation=admin.AlterConfigOpType.SET)
+    closed = admin.ConfigResource("topic", "shut.old", incremental_configs=[entry])
+    client.incremental_alter_configs([closed])[closed].result(30)
+    (path := tmp_path / "shut.yaml").write_text("owner: shut\ntopics: [{name: shut.new}]")
+    job("state", "apply", path, "--prune", "--on-drift", "keep", "-y")
+    assert "shut.old" not in job("topic", "list").out

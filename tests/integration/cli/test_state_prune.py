@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 
 import pytest
 from confluent_kafka import admin
@@ -199,3 +200,19 @@ def test_a_dropped_topic_that_the_job_cannot_see_is_named_and_stays_recorded(tmp
         job("acl", "revoke", *hiding)
         job("state", "apply", file, *JOB)
         assert job("topic", "list", "-o", "name").out.split() == ["seen"]
+
+
+def test_the_remedy_for_an_inherited_acl_spares_the_declared_acls(job, file):
+    job("acl", "grant", "--principal", "User:heir", "--topic", "heir.old", "--operation", "read")
+    job.env["HEIR"] = "a-long-password"
+    user = {"name": "heir", "password": "env:HEIR", "mechanisms": ["SCRAM-SHA-256", "SCRAM-SHA-512"]}
+    write(file, "heir", readers=["heir"], users=[user])
+    plan = job.json("state", "plan", file)
+    assert "old password" not in str(plan["warnings"])
+    [inherited] = (entry for entry in plan["consequences"] if entry["kind"] == "user-inherits")
+    job("state", "apply", file, "-y")
+    before = job("acl", "list", "--principal", "User:heir", "-o", "csv").out.splitlines()
+    for command in inherited["fields"]["commands"]:
+        job(*shlex.split(command)[1:], "-y")
+    after = job("acl", "list", "--principal", "User:heir", "-o", "csv").out.splitlines()
+    assert (len(after), after) == (2, [line for line in before if "heir.old" not in line])

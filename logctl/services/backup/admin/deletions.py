@@ -12,7 +12,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NotRequired, TypedDict
 
-from logctl.admin.changes.consequence import Consequence, Urgency, warning
 from logctl.admin.changes.events import Event, RunningAction
 from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
@@ -48,8 +47,8 @@ from logctl.common.errors import (
     OperationFailed,
     Unsupported,
 )
-from logctl.common.system import shell_words
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.services.backup.admin.saved_namesakes import restore_from, saved_namesakes
 from logctl.tier.location import url_of
 from logctl.wire.closed_topics import SEAL_SETTINGS, is_restoring
 
@@ -83,9 +82,9 @@ def _deleted_topic(step: Step) -> str:
 
 def with_saving(plan: Plan, session: Session) -> Plan:
     """Return the plan in which each deletion or trim first saves its topic. A plan of state files also warns of the
-    saved records of the topics that it creates."""
+    saved records that its topics lack."""
     if files := plan.state_files:
-        saved_before = _saved_namesakes(plan, session)
+        saved_before = saved_namesakes(plan, session)
         plan = plan._replace(state_files=files._replace(consequences=(*saved_before, *files.consequences)))
     names = tuple(dict.fromkeys(filter(None, map(_deleted_topic, plan.steps))))
     if not names:
@@ -126,31 +125,6 @@ def with_saving(plan: Plan, session: Session) -> Plan:
 
     warnings = (*plan.warnings, *_closing_warnings(session, deleted, obstacles), *comeback_warnings(session, deleted))
     return plan._replace(steps=tuple(map(saving, plan.steps)), warnings=warnings)
-
-
-def _saved_namesakes(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield a warning for each created topic of which the store has records. Only a creation reads the store, and a
-    store that cannot be read stops no creation."""
-    if not (names := [step.arguments["name"] for step in plan.steps if step.action == "topic.create"]):
-        return
-    from logctl.services.backup.model.selection import used_namesakes
-
-    with suppress(LogctlError):
-        location = StoreOptions().locate(session)
-        store = open_backups(location, session)
-        points = [point for point in store.points().points if point["cluster_id"] == session.cluster.cluster_id]
-        for name in names:
-            if point := next(used_namesakes(points, name, store.index), None):
-                restore = f"{_restore_from(location)} --topic {name} --point {point['id']}"
-                before, after = (command_for(session.target, words) for words in (restore, f"{restore} --replace"))
-                yield warning(
-                    "saved-records",
-                    f"this plan creates topic {name} empty, but {store.url} has records of its deleted namesake",
-                    f"to get the records back, run `{before}` before the apply, or stop the topic's clients and run "
-                    f"`{after}` afterwards",
-                    topic=name,
-                    point=point["id"],
-                )._replace(urgency=Urgency.FIRST)
 
 
 def _closing_warnings(session: Session, deleted: Sequence[str], obstacles: Mapping[str, str]) -> Iterator[str]:
@@ -272,7 +246,7 @@ def saved_hint(steps: Sequence[Step], target: ClusterTarget, own_store: str | No
     if not any(SAVE_FIRST in step.arguments for step in steps):
         return _hint_without_labels(steps, target, own_store)
     deletions: list[SavedDeletion] = [step.arguments[SAVE_FIRST] for step in steps if SAVE_FIRST in step.arguments]
-    found, restore = {}, _restore_from(deletions[0]["store"])
+    found, restore = {}, restore_from(deletions[0]["store"])
     with suppress(LogctlError):
         store = open_backups(deletions[0]["store"], None)
         points = store.points().points
@@ -326,12 +300,8 @@ def _last_point_commands(topic_ids: Mapping[str, str | None], url: str) -> dict[
         for name, topic_id in topic_ids.items():
             if own := [point for point in points if topic_id and point["topics"].get(name) == topic_id]:
                 point_id = undo_source(store, points, own[-1], name)["base"]
-                commands[name] = f"{_restore_from(location)} --topic {name} --point {point_id}"
+                commands[name] = f"{restore_from(location)} --topic {name} --point {point_id}"
     return commands
-
-
-def _restore_from(store: StoreLocation) -> str:
-    return shell_words.join(["logctl", "backup", "restore", "--store", store["url"]])
 
 
 def with_restores(plan: Plan, session: Session) -> Plan:

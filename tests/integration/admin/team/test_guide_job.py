@@ -194,7 +194,7 @@ def team(request, tmp_path_factory):
         team.admin(
             f"acl grant {workflow} {operations} --operation delete --operation read --topic shop. --pattern prefixed"
         )
-        team.admin(f"acl grant {workflow} --operation describe --group *")
+        team.admin(f"acl grant {workflow} --operation read --group *")
         team.admin(f"acl grant {workflow} --operation alter --operation alter-configs --cluster")
         yield team
 
