@@ -23,7 +23,8 @@ def test_a_restore_warns_if_the_brokers_lack_the_space(backup_site, monkeypatch)
 
     monkeypatch.setattr(restore_room, "reported_log_dirs", nearly_full)
     assert "of free space" in backup_site.restore("--dry-run")
-    assert "of free space" in backup_site.restore()
+    assert "of free space" in backup_site.restore(code=5)
+    assert "of free space" in backup_site.restore("-y")
     assert "of free space" not in backup_site.restore()
 
 

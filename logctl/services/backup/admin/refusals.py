@@ -42,7 +42,7 @@ class PartialRestore(NamedTuple):
             warnings=(*sentences, *plan.warnings),
             aims={_KIND: list(zip(self.refused, sentences, strict=True))},
             refusal=next(iter(self.refused.values())),
-            needs_confirmation=not self.are_named,
+            needs_confirmation=plan.needs_confirmation or not self.are_named,
         )
 
 

@@ -74,7 +74,7 @@ class RestoreRequest(NamedTuple):
     def resolve(self, session: Session) -> Operation:
         store, until_ms = open_backups(self.store.locate(session), session), self._until_ms()
         warnings = store.lost_point_warnings()
-        points = self._points(store, warnings)
+        points = self._points(session, store, warnings)
         names = self._names(points, until_ms, warnings)
         sources = [self._chosen_source(session, store, points, name, until_ms) for name in names]
         if until_ms is not None:
@@ -132,7 +132,9 @@ class RestoreRequest(NamedTuple):
             for sentence in refusal_sentences(refused)[1:]:
                 session.front_end.warn(sentence)
             raise next(iter(refused.values()))
-        warnings += room_warnings(session, needed_bytes)
+        if lacks_room := tuple(room_warnings(session, needed_bytes)):
+            warnings += lacks_room
+            plans = {name: plan._replace(needs_confirmation=True) for name, plan in plans.items()}
         warnings += service_topic_warnings(of_services)
         return plans, refused
 
@@ -154,7 +156,7 @@ class RestoreRequest(NamedTuple):
         arguments = (*self[1:added], *filter(None, self[added:]))
         return sha256(repr((cluster_id, self.store.locate(session), arguments)).encode()).hexdigest()[:16]
 
-    def _points(self, store: BackupStore, warnings: list[str]) -> list[Point]:
+    def _points(self, session: Session, store: BackupStore, warnings: list[str]) -> list[Point]:
         """Return the points of one cluster that the restore may use, oldest first."""
         points, damaged = store.points()
         for point_id, damage in damaged.items():
@@ -168,7 +170,10 @@ class RestoreRequest(NamedTuple):
             raise NotFound(f"{store.url} has no point {self.point or 'to restore'}", _LIST_HINT)
         newest = {point["cluster_id"]: point["id"] for point in points}
         if len(newest) > 1:
-            choices = ", or ".join(f"--point {point_id} for cluster {name}" for name, point_id in newest.items())
+            choices = ", or ".join(
+                f"--point {point_id} for {'the connected ' * (name == session.cluster.cluster_id)}cluster {name}"
+                for name, point_id in newest.items()
+            )
             raise UsageError(f"{store.url} has backups of {len(newest)} clusters", f"add {choices}")
         return points
 
@@ -242,10 +247,15 @@ class RestoreRequest(NamedTuple):
             yield Grant(tuple(Rule(**acl) for acl in acls))
 
 
+def _may_concern(sentence: str, topic: str) -> bool:
+    """Whether a stored sentence is not about another topic."""
+    return not sentence.startswith("topic ") or sentence.split()[1].rstrip(":,;") == topic
+
+
 def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[str]:
     name, used = source["topic"], [point for point in points if point["id"] in (source["base"], source["following"])]
     for point in used:
-        if problems := point["failures"] + point["warnings"]:
+        if problems := [text for text in point["failures"] + point["warnings"] if _may_concern(text, name)]:
             yield f"when point {point['id']} was made: {join_names(problems, 5)}"
     later = [point for point in points if point["id"] > used[-1]["id"]]
     successor = next((point["id"] for point in later if name in point["topics"]), None)

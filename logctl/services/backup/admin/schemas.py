@@ -89,7 +89,11 @@ def _import_plan(session: Session, export: RegistryExport, *, is_source: bool) -
     try:
         operation = ImportSchemas(str(folder), keep_global=bool(existing)).resolve(session)
     except OperationFailed as error:
-        raise OperationFailed(error.message, f"name an empty registry with --registry, or {_WITHOUT}") from None
+        hint = (
+            "name an empty registry with --registry; if no record uses the registry's subjects yet, as after a first "
+            "`state apply`, remove each with `logctl schema delete SUBJECT` and again with --permanent; or "
+        )
+        raise OperationFailed(error.message, hint + _WITHOUT) from None
     plan = operation.plan(observe(session, operation.wants()))
     return plan._replace(warnings=(*warnings, *plan.warnings), notes=plan.notes if plan.steps else ())
 
