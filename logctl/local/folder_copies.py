@@ -40,7 +40,10 @@ class FolderCopy(NamedTuple):
 
     @property
     def text(self) -> str:
-        return f"{self.folder} is a copy of {self.original}, and becomes another cluster with the id {self.cluster_id}"
+        return (
+            f"{self.folder} is a copy of {self.original}, and becomes another cluster with the id {self.cluster_id}; "
+            "a copy keeps the id if its original is renamed or removed before the copy's first start"
+        )
 
     def separate(self) -> None:
         """Store the new cluster id. Raises OperationFailed."""

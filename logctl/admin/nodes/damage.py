@@ -99,7 +99,8 @@ class LogDamage(NamedTuple):
         if self.is_internal:
             return f"there is no other replica, and an internal topic cannot be trimmed. {restore}"
         return (
-            f"there is no other replica, and the other records are still served. {restore}, or move consumers to "
+            "there is no other replica, and the other records are still served. Clients that check no checksums, as "
+            f"librdkafka by default, get the altered records without an error. {restore}, or move consumers to "
             f"offset {self.end_offset} with `logctl group reset`. The finding also ends with {self._trim}"
         )
 

@@ -259,7 +259,8 @@ def open_directories(
         if identity is None:
             raise UsageError(
                 f"{path} has no {META_PROPERTIES}: the directory has not been formatted",
-                f"format the log directory {path} with `logctl node format --config FILE`",
+                f"format the log directory {path} with `logctl node format --config FILE`; for a node of an existing "
+                "cluster, as after a lost disk, add `--cluster-id ID --no-initial-controllers`",
             )
         first = found[0] if found else identity
         check_identity(path, identity, cluster_id or first.cluster_id, first.node_id if node_id is None else node_id)
