@@ -8,9 +8,10 @@ or exported.
     key:$.id             the same of the key
 
 A key or value in which a rule cannot look for its place is masked whole: text that is not JSON, JSON that names a field
-twice, an unknown schema, or more than a MiB. JSON inside of a string is text, and not looked into. A path may
-name the branch of an Avro union, as `record consume --decode` prints it, or leave it out. A Protobuf field matches by
-its name and by its JSON name. Names match in any case, as in SQL, whose results have fields in upper case.
+twice, an unknown schema, or more than a MiB. A string that quotes JSON with a field of a rule's last name, as the
+payload of a dead letter does, is masked whole too. A path may name the branch of an Avro union, as
+`record consume --decode` prints it, or leave it out. A Protobuf field matches by its name and by its JSON name. Names
+match in any case, as in SQL, whose results have fields in upper case.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
-from logctl.admin.records.json_path import JsonPath
+from logctl.admin.records.json_path import JsonPath, JsonPathStep
 from logctl.admin.records.masked_record import MaskedRecord
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField, parse_field
 from logctl.admin.records.text import DecodedJson, MaskedPayload
@@ -31,6 +32,7 @@ from logctl.wire.records import Record
 
 MASK: Final = "***"
 _SEARCHED_BYTES_MAX: Final = 1 << 20
+_EVERY_VALUE: Final = JsonPathStep(None, deep=True)
 _BRACKETED_STEP: Final = re.compile(r"""\[(?:'[^']*'|"[^"]*"|[^]]*)\]""")
 _JOINED_RULE: Final = re.compile(r"[,|](header:|key:|value:|\$\.|(key|value)(,|$))")
 
@@ -189,4 +191,16 @@ def _replaced(document: Any, paths: Sequence[JsonPath]) -> tuple[Any, int]:
     for path in paths:
         document, replaced = path.replaced(document, MASK, aliases)
         count += replaced
+    if (quoted_field := _quoted_field(tuple(paths))) is not None:
+        for holder, key in _EVERY_VALUE.places(document):
+            if isinstance(text := holder[key], str) and '"' in text and quoted_field.search(text):
+                holder[key], count = MASK, count + 1
     return document, count
+
+
+@lru_cache(maxsize=16)
+def _quoted_field(paths: tuple[JsonPath, ...]) -> re.Pattern[str] | None:
+    """Return the pattern of the paths' last names as fields of JSON, which may be escaped further."""
+    keys = ([step.key for step in path.steps if isinstance(step.key, str)] for path in paths)
+    names = "|".join(re.escape(of_path[-1]) for of_path in keys if of_path)
+    return re.compile(rf'"(?:{names})\\*" *:', re.IGNORECASE) if names else None

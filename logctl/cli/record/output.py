@@ -143,6 +143,13 @@ class Search:
     def clear(self) -> None:
         self._progress.clear()
 
+    def warn_if_unmasked(self) -> None:
+        """Warn of an export in which the masking rules have changed no record, as after a mistyped field."""
+        rules = self._decoding.selection.reading.settings.masks if self._decoding else ()
+        if self._awaits_masked and self.matched and rules:
+            output.flush()
+            output.warn(f"no exported record has a part that the masking rules name ({' '.join(rules)})")
+
     def note_result(self, is_interrupted: bool = False) -> None:
         """Say what a read with filters has searched, and how the filters were read."""
         self.clear()
@@ -289,6 +296,7 @@ def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_on
         search.clear()
         search.warn_of_aborted()
     search.note_result()
+    search.warn_if_unmasked()
 
 
 def _note(event: Notice, search: Search) -> None:

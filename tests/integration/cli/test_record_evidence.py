@@ -66,7 +66,8 @@ def test_masked_lines_are_marked_and_both_sides_warn(record, topic, target, form
     assert export.err.count("this export has masked records") == 1
     loaded = record("produce", target, f"--{form}", stdin=export.out)
     assert (loaded.code, loaded.err.count("was exported with masked data")) == (0, 1)
-    assert record("consume", topic, "-o", form, "-n", "1", *MASK).err == ""
+    unmasked = record("consume", topic, "-o", form, "-n", "1", *MASK).err
+    assert unmasked == "warning: no exported record has a part that the masking rules name (value:$.name)\n"
 
 
 @pytest.mark.parametrize(("written", "read_as"), [(("-o", "csv"), ("--csv",)), ((), ())])

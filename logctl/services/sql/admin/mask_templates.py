@@ -1,14 +1,15 @@
 """Masks many JSON objects without parsing each of them.
 
-Theory of operation. Masking rules name places, and never look at a value. So they treat all objects alike that have
-the same frame: the same text around their scalars. For each frequent frame, the rules mask one object that has numbers
-in place of its scalars. The numbers that are left mark which scalars may be shown, and the text between them replaces
-everything else in the objects of that frame. Every other payload goes through the rules. Either way, the result is
-that of the rules, byte for byte.
+Theory of operation. Masking rules name places, and look only at strings that contain quotes. So they treat all other
+objects alike that have the same frame: the same text around their scalars. For each frequent frame, the rules mask one
+object that has numbers in place of its scalars. The numbers that are left mark which scalars may be shown, and the text
+between them replaces everything else in the objects of that frame. Every other payload goes through the rules. Either
+way, the result is that of the rules, byte for byte.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
@@ -27,6 +28,7 @@ _FEWEST_ROWS: Final = 500
 _SAMPLED_ROWS: Final = 32
 _FEWEST_SAMPLED: Final = 3
 """Of a frame that gets a template. Each template takes a pass over the rows."""
+_QUOTED_NAME_END: Final = re.compile(rb'\\(?:"|u0022) *(?::|\\u00)')
 _BLOCK_ROWS: Final = 4096
 """Masked at once, so that the data stays in the processor's cache."""
 _LONGEST_BYTES: Final = 64 << 10
@@ -80,9 +82,10 @@ def _edits(frame: JsonFrame, rule: PayloadRule) -> list[_FrameEdit]:
 
 
 def _masked_block(block: BinaryColumn, templates: dict[JsonFrame, list[_FrameEdit]], rule: PayloadRule) -> BinaryColumn:
-    is_unmasked, is_short = block.is_present.copy(), np.diff(block.bounds) <= _LONGEST_BYTES
+    is_unmasked, is_simple = block.is_present.copy(), np.diff(block.bounds) <= _LONGEST_BYTES
+    is_simple[_rows_with_quotes(block)] = False
     for frame, edits in templates.items():
-        rows, pieces = rows_with_frame(block, np.flatnonzero(is_unmasked & is_short), frame)
+        rows, pieces = rows_with_frame(block, np.flatnonzero(is_unmasked & is_simple), frame)
         if edits and len(rows):
             starts = pieces[:, [edit.first for edit in edits]]
             ends = pieces[:, [edit.last for edit in edits]]
@@ -95,6 +98,13 @@ def _masked_block(block: BinaryColumn, templates: dict[JsonFrame, list[_FrameEdi
     texts = [rule(block.row(row)) or b"" for row in rows.tolist()]
     starts, ends = block.bounds[rows, None], block.bounds[rows + 1, None]
     return _replaced(block, rows, starts, ends, b"".join(texts), np.array(list(map(len, texts)))[:, None])
+
+
+def _rows_with_quotes(block: BinaryColumn) -> Numbers:
+    """Return the rows in which a string may quote the name of a field."""
+    found = [match.start() for match in _QUOTED_NAME_END.finditer(block.data.tobytes())]
+    rows = np.searchsorted(block.bounds, found, side="right") - 1
+    return rows[(rows >= 0) & (rows < len(block.is_present))]
 
 
 def _replaced(
