@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.arguments import COPY_ACTION, RecordCopy, copy_command, with_offsets
@@ -11,6 +11,8 @@ from logctl.admin.copying.progress import read_progress
 from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.wording import join_names
+
+_RANGE_ARGUMENTS: Final = ("source", "partitions", "offsets", "start", "stop", "max_messages", "group")
 
 
 class _EarlierCopy(NamedTuple):
@@ -79,7 +81,10 @@ def _rest_advice(session: Session, partial: list[_EarlierCopy], copy: RecordCopy
         [number, max(first, _begun(partial, number)), min(end, _reached(partial, number))]
         for number, first, end in copy["spans"]
     ]
-    command = copy_command(session, with_offsets(given, copy["source"], spans), invert=not given.get("invert"))
+    rest = with_offsets(given, copy["source"], spans)
+    if copy["group"] and spans == copy["spans"]:  # the group then stands behind all these records
+        rest = given | {name: copy["given"].get(name) for name in _RANGE_ARGUMENTS}
+    command = copy_command(session, rest, invert=not given.get("invert"))
     return f"{finding}; to copy the others of those offsets, run `{command}`"
 
 

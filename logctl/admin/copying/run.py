@@ -322,6 +322,8 @@ class _CopyRun:
     def _sentence(self, earlier: int) -> str:
         copy = self._copy
         parts = [f"copied {counted(self._count, 'record')} of topic {copy['source']} to {targets_text(copy)}"]
+        if self._count and copy["to_origin"] and copy["keeps_timestamps"]:
+            parts.append("the records stand at the end with their old timestamps, so look with --from -N, not a time")
         if earlier:
             parts.append(f"earlier runs had finished {counted(earlier, 'offset')}")
             if copy["group"]:

@@ -17,6 +17,7 @@ from logctl.schemas.codecs.id_headers import HeaderId, id_header, split_indexes,
 from logctl.wire.records import NewRecord, Record
 
 _PREFIX_BYTES: Final = 5
+_MASKED_HINT: Final = 'a mask is a string; in the file, replace "***" with a harmless value of the field\'s type'
 _Sent = TypeVar("_Sent", Record, NewRecord)
 
 
@@ -183,9 +184,9 @@ class PartEncoder:
                 return earlier
             flag = "--encode" if self._part == "value" else "--encode-key"
             hint = f"if the line's schema id comes from another registry, give {flag} to use the topic's schema"
-            raise UsageError(
-                encoder.misfit(self._part, error), "" if self.chosen else hint, where=f"line {number}"
-            ) from None
+            if self.chosen:
+                hint = _MASKED_HINT if b'"***"' in data else ""
+            raise UsageError(encoder.misfit(self._part, error), hint, where=f"line {number}") from None
 
     def _in_earlier_version(self, record: NewRecord, number: int) -> NewRecord | None:
         """Return the record in the newest earlier version of the subject that it fits; None if it fits none."""

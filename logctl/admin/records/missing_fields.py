@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.wording import counted
-from logctl.admin.records.record_fields import HEADER, KEY
+from logctl.admin.records.record_fields import HEADER, KEY, VALUE
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.search import searched_document
 from logctl.admin.records.search_terms import AllOf, AnyOf, FieldTerm, Negation, Term, Unexamined, simple_terms
@@ -33,11 +33,11 @@ _NAMES_MAX: Final = 200
 
 
 class FieldSample:
-    """`terms`: the terms that name a field or a header; without any, no sample is needed."""
+    """`terms`: the terms that name a field, a header or the key; without any, no sample is needed."""
 
     def __init__(self, tree: Term | None, decoder: PayloadDecoder) -> None:
         named = (term for term in simple_terms(tree) if isinstance(term, FieldTerm))
-        self.terms = [term for term in named if term.field.path is not None or term.field.part == HEADER]
+        self.terms = [term for term in named if term.field.path is not None or term.field.part != VALUE]
         self._negated = [term for term in _negated_terms(tree) if term in self.terms]
         self._decoder = decoder
         self._records: list[Record] = []
@@ -97,15 +97,20 @@ class FieldSample:
 
     def _sentence(self, term: FieldTerm) -> str:
         field, records = term.field, [*self._records, *(start for start in self._starts if start not in self._records)]
-        if field.path is None:
+        if field.part == HEADER:
             names = {name for record in records for name, _ in record.headers}
             return "" if field.header in names else _missing(len(records), "header", field.header, names)
         documents = []
         for record in records:
             with suppress(Unexamined, SchemaUnavailable):
                 documents.append(searched_document(record, field.part, self._decoder))
-        if any(map(field.path.found, documents)):
-            return ""
+        if field.path is None:
+            fields = [next(_paths(key, "key:$"), "") for key in documents if isinstance(key, dict)]
+            is_plain_text = term.sign == "=" and not term.operand.startswith(("{", "*"))
+            return f"the keys are objects: search for a field, such as {fields[0]}" if fields and is_plain_text else ""
+        if found := [value for document in documents for value in field.path.found(document)]:
+            is_list = term.sign == "=" and all(isinstance(value, list) for value in found)
+            return f"{term.name} is a list: search its items with {term.name}[*]" if is_list else ""
         root = "key:$" if field.part == KEY else "$"
         names = {path for document in documents for path in islice(_paths(document, root), _NAMES_MAX)}
         return _missing(len(documents), "field", term.name.removeprefix("value:"), names)

@@ -326,41 +326,10 @@ def _with_id_check(session: Session, topic: str, source: Source, encoding: _Enco
     """Return the source with a check of the schema ids, masks and topics that JSON or CSV records bring with them."""
     if not encoding.is_json or (encode := source.encode) is None:
         return source
-    from logctl.admin.records.loaded_ids import LoadedIds
-    from logctl.cli.shell.output import note
+    from logctl.cli.record.load_checks import LoadChecks
 
-    ids = LoadedIds(session, topic, [flags.part for flags in encoding.schemas if not flags.is_given], note)
-
-    topics: list[str] = []
-    has_warned_of_masks = False
-
-    def checked(parsed: Parsed, line: int) -> Parsed:
-        nonlocal has_warned_of_masks
-        if not has_warned_of_masks and getattr(parsed, "is_masked", False):
-            has_warned_of_masks = True
-            session.front_end.warn(
-                f"line {line} was exported with masked data, and such lines are written with *** in place of that "
-                "data; `logctl record copy` copies the stored data"
-            )
-        encoded, named = encode(parsed, line), getattr(parsed, "source_topic", "")
-        ids.check(encoded.record, named)
-        if named and len(topics) < 2 and named not in topics:
-            topics.append(named)
-            if len(topics) == 2:
-                session.front_end.warn(_merged_topics_warning(topic, *topics))
-        return encoded
-
-    return source._replace(encode=checked)
-
-
-def _merged_topics_warning(target: str, first: str, second: str) -> str:
-    from logctl.common.system import shell_words
-
-    pattern = shell_words.quote('^[{]"topic": ?"' + first.replace(".", "[.]") + '"')
-    return (
-        f"the input has records of several topics, such as {first} and {second}, and all go to topic {target}; to keep "
-        f"the topics apart, export each by itself, or select a topic's JSON lines with `grep -E {pattern} FILE`"
-    )
+    checks = LoadChecks(session, topic, [flags.part for flags in encoding.schemas if not flags.is_given])
+    return source._replace(encode=partial(checks.encoded, encode))
 
 
 def _with_formats(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:
