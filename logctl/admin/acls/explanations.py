@@ -263,13 +263,14 @@ def _changes(
         yield acl_command("grant", own)
 
 
-def acl_command(verb: str, rule: Rule, operations: Sequence[str] = ()) -> str:
-    """Return the shell's line that grants or revokes this ACL, or the same ACL for each of `operations`."""
+def acl_command(verb: str, rule: Rule, operations: Sequence[str] = (), *, with_host: bool = False) -> str:
+    """Return the shell's line that grants or revokes this ACL, or the same ACL for each of `operations`. `with_host`:
+    name the host `*` too, without which a revocation takes the ACLs of all hosts."""
     from logctl.admin.changes.registry import find
 
     deny = "deny_" if rule.permission == "deny" else ""
     arguments: dict[str, Any] = {f"{deny}principal": [rule.principal], "operation": [*operations] or [rule.operation]}
-    if rule.host != ANYWHERE:
+    if with_host or rule.host != ANYWHERE:
         arguments[f"{deny}host"] = [rule.host]
     if rule.resource_type == "cluster":
         assert rule.resource_name == CLUSTER_NAME

@@ -105,7 +105,7 @@ class ApplyState(NamedTuple):
             if self.declared.concerns(kind):
                 resources.append(every)
         resources += acls.range_resources(declared_rules(self.declared))
-        if self.declared.of("users"):
+        if self.declared.concerns("users"):
             resources.append(users.LOGIN_SETTINGS)
         if self.services is not None:
             operations = (*self.services.given, *self.services.taken)

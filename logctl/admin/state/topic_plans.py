@@ -101,7 +101,7 @@ def _with_temporary_values(
     wanted: DeclaredTopic, topic: Topic, temporary: TemporarySettings, types: Types, part: KindPlan
 ) -> DeclaredTopic:
     """Return the declaration with the temporary values of those settings that will be restored as declared."""
-    if wanted.configs is None or not topic.configs:
+    if not topic.configs:
         return wanted
     if marker_of(topic.configs) or temporary.is_restoring(topic):
         part.unverified.append(
@@ -109,6 +109,8 @@ def _with_temporary_values(
             "unfinished; see `logctl cluster health`"
         )
         return wanted._replace(configs=None)
+    if wanted.configs is None:
+        return wanted
     configs = dict(wanted.configs)
     for replaced in temporary.of(topic):
         if kept := {

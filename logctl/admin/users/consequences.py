@@ -120,7 +120,7 @@ def _belongings(
         if rule.principal in principals and rule not in revoked:
             argument = "deny_principal" if rule.permission == "deny" else "principal"
             whole_principal = find("acl", "revoke").command_line({argument: [rule.principal]})
-            removal = acl_command("revoke", rule) if has_wanted_acls else whole_principal
+            removal = acl_command("revoke", rule, with_host=True) if has_wanted_acls else whole_principal
             belongings.setdefault(rule.principal, []).append(_Belonging("ACL", str(rule), removal))
     for quota in _remaining(plan, read("quotas", lambda: list_quotas(cluster, deadline))):
         user = dict(quota.subject.parts).get("user")

@@ -249,7 +249,7 @@ class DeleteUser(NamedTuple):
             check_mechanism(mechanism)
 
     def wants(self) -> SnapshotRequest:
-        return SnapshotRequest(resources=(EVERY,))
+        return SnapshotRequest(resources=(EVERY, LOGIN_SETTINGS))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         snapshot.raise_failure(self.name)
@@ -263,7 +263,11 @@ class DeleteUser(NamedTuple):
         )
         if not going:
             return Plan(title, notes=notes)
-        return self._deletion(user, going, notes)
+        plan = self._deletion(user, going, notes)
+        if f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
+            warning = f"User:{self.name} is in super.users: administrators and services may depend on this login"
+            return plan._replace(warnings=(warning,))
+        return plan
 
     def _deletion(self, user: User, going: list[str], notes: tuple[str, ...]) -> Plan:
         resource = Resource("user", self.name)

@@ -7,6 +7,7 @@ from functools import partial
 from types import MappingProxyType
 from typing import NamedTuple
 
+from logctl.admin.acls.rules import lacks_operation
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
@@ -20,10 +21,11 @@ from logctl.admin.restoring.guard import Protection, choose_protection
 from logctl.admin.restoring.interim import RECORD_SETTINGS, UNFINISHED_SIGN, has_interim_settings
 from logctl.admin.restoring.target import restored_resource
 from logctl.admin.topics.changes import CreateTopicArguments
+from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.names import RULES_TOPIC, TEAM_TOPICS
-from logctl.common.errors import Declined
+from logctl.common.errors import AccessDenied, Declined
 from logctl.common.system import shell_words
 from logctl.services.backup.admin.joining import content_of
 from logctl.services.backup.admin.location import StoreLocation
@@ -122,6 +124,8 @@ class TopicPlanner:
         protection = choose_protection(session.cluster, name, session.deadline)
         state = self._checked_state(existing, command, protection) if existing else None
         is_taken_over = existing is not None and (self._replaces or state is not TargetState.ALIKE)
+        if self._extents and (is_taken_over or not existing):
+            self._check_write_right()
         readers = self._readers() if is_taken_over else {}
         self._check_consumers(groups | readers, protection)
         kept = existing if existing and len(existing.partitions) <= self._content.partition_count else None
@@ -161,6 +165,20 @@ class TopicPlanner:
             return self._plan_of(arguments)._replace(summary=summary)
         self._warnings += summary  # -y prints no summary
         return self._plan_of(arguments)
+
+    def _check_write_right(self) -> None:
+        """Raise AccessDenied before the restore creates, closes or empties a topic that it could not fill. A temporary
+        denial of an unfinished restore does not count, and neither does the right of a user who only previews."""
+        cluster, name = self._session.cluster, self._name
+        if cluster.is_read_only or (self._existing and is_unfinished(self._existing, self._ledger)):
+            return
+        if lacks_operation(topic_operations(cluster, [name], self._session.deadline).get(name, -1), "write"):
+            principal = cluster.client.principal or "User:NAME"
+            grant = shell_words.join(["logctl", "acl", "grant", "--principal", principal, "--topic", name])
+            raise AccessDenied(
+                f"the restore needs Write on topic {name}",
+                f"restore as another user, or ask an administrator for `{grant} --operation write`",
+            )
 
     def _check_consumers(self, groups: Mapping[str, str], protection: Protection) -> None:
         consumers = RestoreConsumers(self._session, self._name, groups, protection)

@@ -96,3 +96,17 @@ def test_a_restore_does_not_end_while_temporary_acls_stay(node, ann, sees_acls):
     administer(re.findall("`logctl (acl revoke [^`]+)`", refusal)[0] if sees_acls else f"acl revoke {denials}")
     ann(f"backup restore --topic {name} --give-up -y")
     ann(f"record produce {name}")
+
+
+@pytest.mark.parametrize("option", ["", "--replace"])
+def test_a_restore_without_the_right_to_write_changes_nothing(node, ann, option):
+    name = f"mute{len(option)}"
+    lose(ann, name, "retention.ms=7d")
+    if option:
+        ann(f"topic create {name}")
+        ann(f"record produce {name}")
+    node.logctl(*f"acl grant --deny-principal User:ann --topic {name} --operation write -y".split())
+    assert f"needs Write on topic {name}" in ann(f"backup restore --topic {name} {option} -y", 8).err
+    assert (name in ann("topic list").out) == bool(option)
+    if option:
+        assert ann(f"record consume {name}").out == "record\n"
