@@ -25,7 +25,7 @@ class Nested(NamedTuple):
     places. `plain_columns`: the columns of an item's plain table, or None for the usual columns. `brief`: a text
     that replaces the headline and the plain table on a terminal, or None for an item that is shown in full.
     `last_item_columns`: further columns of the item, with which a row of CSV ends. `second_table`: the columns and
-    rows of a table below the item's own. `terminal_headline`: replaces the headline on a terminal.
+    rows of a table below the item's own.
     """
 
     field: str
@@ -40,7 +40,6 @@ class Nested(NamedTuple):
     brief: Callable[[Mapping[str, Any]], str | None] | None = None
     last_item_columns: Sequence[Column] = ()
     second_table: Callable[[Mapping[str, Any]], tuple[Sequence[Column], Sequence[Mapping[str, Any]]]] | None = None
-    terminal_headline: Callable[[Mapping[str, Any]], str] | None = None
 
     @property
     def item_columns(self) -> Sequence[Column]:

@@ -200,7 +200,6 @@ def shows_details(layout: Layout) -> bool:
 def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None] | None) -> Iterator[str]:
     columns = _table_columns(view, layout)
     details = nested.details if nested.always_details or shows_details(layout) else None
-    headline_of = nested.terminal_headline if nested.terminal_headline and sys.stdout.isatty() else nested.headline
     earlier_rows = 0
     for item in view.items:
         is_plain = layout.form is Format.TABLE and not (layout.columns or layout.sort or layout.terms)
@@ -208,7 +207,7 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
             yield brief
             continue
         rows = nested.beside_headline(item) if nested.beside_headline and is_plain else item[nested.field]
-        headline = headline_of(item) + (details(item) if details else "")
+        headline = nested.headline(item) + (details(item) if details else "")
         own = nested.plain_columns(item) if nested.plain_columns and is_plain else None
         yield headline + (_table_of(own or columns, rows, layout, left_out, earlier_rows) if rows else "")
         earlier_rows += len(rows or ())

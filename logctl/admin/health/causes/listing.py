@@ -75,7 +75,6 @@ HEALTH = Listing(
             plain("CHECKS", "checks"),
             plain("MUTED", "muted"),
         ),
-        terminal_headline=lambda item: _health_headline(item, on_terminal=True),
     ),
     OfCluster,
 )
@@ -155,8 +154,8 @@ def _dated(cause: Cause) -> Cause:
     return {**cause, "detail": f"{cause['detail']}; since {since}"}
 
 
-def _health_headline(item: Mapping[str, Any], *, on_terminal: bool = False) -> str:
-    lines = [_verdict_line(item, on_terminal=on_terminal)]
+def _health_headline(item: Mapping[str, Any]) -> str:
+    lines = [_verdict_line(item)]
     causes, retired = _shown_causes(item)
     lines += (line for cause in causes for line in _cause_lines(cause))
     lines += (line for note in retired for line in ("", f"info: {note}"))
@@ -172,7 +171,7 @@ def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
         first, *others = (finding for finding in findings if finding["check"] == check)
         subject = "" if first["subject"] == "cluster" else f"{subject_text(first['subject'])}: "
         notes.append(subject + first["sentence"] + (f" (and {len(others):,} similar)" if others else ""))
-    lines = [_verdict_line(item, on_terminal=True), *(f"note: {note}" for note in notes[:_NOTES_SHOWN])]
+    lines = [_verdict_line(item), *(f"note: {note}" for note in notes[:_NOTES_SHOWN])]
     if notes:
         hidden = len(notes) - _NOTES_SHOWN
         lines.append("add -o wide for details" + (f" and {counted(hidden, 'more note')}" if hidden > 0 else ""))
@@ -180,9 +179,8 @@ def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
     return "".join(neutral(line) + "\n" for line in lines)
 
 
-def _verdict_line(item: Mapping[str, Any], *, on_terminal: bool) -> str:
-    """Return the first line. Scripts read the verdict from a piped line, so only a critical problem replaces the
-    verdict there."""
+def _verdict_line(item: Mapping[str, Any]) -> str:
+    """Return the first line, which never says "healthy" beside a problem."""
     size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
     muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
     denied = sum(len(cause["effects"]) for cause in item["causes"] if cause["kind"] == "not-permitted")
@@ -191,8 +189,7 @@ def _verdict_line(item: Mapping[str, Any], *, on_terminal: bool) -> str:
     has_gaps = item["verdict"] == "healthy" and any(map(is_unchecked, item["causes"]))
     status = "partly unchecked" if has_gaps else item["verdict"]
     count = sum(map(needs_attention, item["causes"]))
-    is_critical = any(needs_attention(cause) and cause["severity"] == "critical" for cause in item["causes"])
-    if count and (on_terminal or is_critical) and status == "healthy":
+    if count and status == "healthy":
         return f"cluster {item['name']} needs attention: {figures}; {counted(count, 'problem')}"
     attention = f"; {counted(count, 'problem')} {'needs' if count == 1 else 'need'} attention" if count else ""
     return f"cluster {item['name']} is {status}: {figures}{attention}"

@@ -391,7 +391,7 @@ def test_the_text_counts_problems_leads_with_losses_and_does_not_repeat_itself()
     ]
     work = new_cause("change-abandoned", "warning", "change 1", "A change is unfinished", "")
     text = "\n".join(health_lines(causes(backlogs=groups, unfinished_work=[work])))
-    assert re.match(r"cluster .* is healthy: .*; 5 problems need attention\n", text)
+    assert re.match(r"cluster .* needs attention: .*; 5 problems\n", text)
     assert text.index("unfinished") < text.index("has lost") < text.index("is stalled")
     parts = "is stalled", "; since ", "hint: as for group app0", "unread from offset"
     assert [text.count(part) for part in parts] == [3, 3, 2, 1]
