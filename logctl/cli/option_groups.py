@@ -63,7 +63,9 @@ OWN_GROUPS: Final[dict[str, tuple[OptionGroup, ...]]] = {
     ),
     "record copy": (
         OptionGroup("Range", "partition from to max-messages group"),
-        OptionGroup("Filters", "offsets key search grep key-regex header tombstones invert skip-unreadable", True),
+        OptionGroup(
+            "Filters", "offsets key search grep key-regex header tombstones invert skip-unreadable skip-copied", True
+        ),
         OptionGroup("Formats", "decode decode-key key-format value-format schema-file key-schema-file", True),
         OptionGroup("Headers", "origin-headers keep-bookkeeping drop-header set-header", True),
         OptionGroup("More", "from-bootstrap partitioner skip-record allow-repeats", True),

@@ -211,6 +211,9 @@ def copy(
     skip_unreadable: Annotated[
         bool, Argument("Leave out and count the records that the filters cannot examine, instead of stopping.")
     ] = False,
+    skip_copied: Annotated[
+        bool, Argument("Leave out the records that earlier copies on this machine have brought to the same topic.")
+    ] = False,
     rate: Annotated[float | None, Argument("Records to copy per second. Default: unlimited.")] = None,
     timestamps: Annotated[
         Literal["keep", "now"] | None,
@@ -299,5 +302,5 @@ def copy(
     keeps_timestamps = timestamps == "keep" if timestamps else not origin_headers
     selection = partitions, start, stop, offsets, max_messages, filters, group
     writing = origin_headers, partitioner, keeps_timestamps, create, rate, allow_repeats
-    rewriting = keep_bookkeeping, tuple(drop_header), tuple(set_header)
+    rewriting = keep_bookkeeping, tuple(drop_header), tuple(set_header), skip_copied
     return CopyRecords(source, target, cluster, *selection, *writing, skip_record, given, skip_unreadable, *rewriting)

@@ -49,6 +49,18 @@ class CopyHeaders(TypedDict):
     set: list[str]  # NAME=VALUE
 
 
+class EarlierCopy(TypedDict):
+    """What a finished or stopped copy has read of the offsets of a later copy."""
+
+    plan_id: str
+    spans: list[list[int]]
+    skipped: list[list[int]]  # partition and offset
+    filters: CopyFilters
+    planned_ms: int | None
+    to_origin: bool
+    target_ids: dict[str, str]
+
+
 class _OptionalParts(TypedDict, total=False):
     """What a plan stores only if the copy has filters or changes records. Plans of earlier releases lack these keys."""
 
@@ -57,6 +69,7 @@ class _OptionalParts(TypedDict, total=False):
     skips_unreadable: bool  # records that the filters cannot examine are left out
     restores: bool  # dead letters lose their bookkeeping headers, and get the original's timestamp
     header_changes: CopyHeaders
+    leaves_out: list[EarlierCopy]  # the records that these copies have brought are not copied again
 
 
 class RecordCopy(_OptionalParts):

@@ -45,6 +45,7 @@ from logctl.wire.record_rows import RecordRows
 from logctl.wire.records import BatchHeader, InvalidRecord, Record, check_batch, record_data
 
 if TYPE_CHECKING:
+    from logctl.admin.copying.repeats import CopiedRecords
     from logctl.admin.records.selection import RecordSelection
 
 _DECODED_BYTES: Final = 3 << 20
@@ -96,13 +97,19 @@ class _Routes(NamedTuple):
 
 
 class ChunkMaker:
-    """`limits`: the largest batch of each target whose settings are known."""
+    """`limits`: the largest batch of each target whose settings are known. `copied`: the records to leave out."""
 
     def __init__(
-        self, copy: RecordCopy, selection: RecordSelection | None, limits: Mapping[str, int], pace: CopyPace
+        self,
+        copy: RecordCopy,
+        selection: RecordSelection | None,
+        limits: Mapping[str, int],
+        pace: CopyPace,
+        copied: CopiedRecords | None = None,
     ) -> None:
+        self._copied = copied
         self._copy, self._selection, self._limits, self._pace = copy, selection, limits, pace
-        self._needs_records = bool(selection or copy["to_origin"] or changes_records(copy))
+        self._needs_records = bool(selection or copied or copy["to_origin"] or changes_records(copy))
         is_altered = self._needs_records or copy["rate"]
         self._is_plain = copy["keeps_partitions"] and copy["keeps_timestamps"] and not is_altered
         self._most_records = max(1, int(copy["rate"] * _PACE_S)) if copy["rate"] else sys.maxsize
@@ -151,6 +158,9 @@ class ChunkMaker:
                 error = UnexaminedRecord(f"the record could not be examined: {reason}")
                 refused = RefusedRecord(number, offset, error)
                 matching = [index for index in matching if records[index].offset < offset]
+            if self._copied:
+                repeats = self._copied.plans_by_offset(number, [records[index] for index in matching])
+                matching = [index for index in matching if records[index].offset not in repeats]
             kept, records = kept[matching], [records[index] for index in matching]
         rows = rows.chosen(kept)
         routes = self._routes(number, rows, records)

@@ -21,6 +21,7 @@ from logctl.admin.copying.arguments import (
     CopyFilters,
     CopyHeaders,
     CopyTarget,
+    EarlierCopy,
     RecordCopy,
     copies_in,
     copy_command,
@@ -35,7 +36,7 @@ from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.origins import RecordOrigin
 from logctl.admin.copying.passed_records import passed_warnings
 from logctl.admin.copying.progress import read_progress
-from logctl.admin.copying.repeats import repeat_warnings
+from logctl.admin.copying.repeats import CopiedRecords, earlier_copies
 from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
@@ -43,7 +44,7 @@ from logctl.admin.journal.cluster_plans import plans_in
 from logctl.admin.journal.history import FAILED, JournalledPlan
 from logctl.admin.journal.journal import Journal
 from logctl.admin.listings.units import time_reading
-from logctl.admin.listings.wording import counted
+from logctl.admin.listings.wording import counted, with_noun
 from logctl.admin.records.key_placement import copy_placement
 from logctl.admin.records.selection import RecordSelection
 from logctl.admin.restoring.interim import limit_of
@@ -93,6 +94,7 @@ class CopyRecords(NamedTuple):
     keeps_bookkeeping: bool = False
     dropped_headers: tuple[str, ...] = ()
     set_headers: tuple[str, ...] = ()
+    skips_copied: bool = False
 
     def check(self) -> None:
         for name in filter(None, (self.source, self.target)):
@@ -139,6 +141,7 @@ class CopyRecords(NamedTuple):
         )
         values = decisive[: self._fields.index("skips_unreadable")]
         headers = self.keeps_bookkeeping, self.dropped_headers, self.set_headers
+        values += (True,) * self.skips_copied
         return sha256(json.dumps((*values, *headers) if any(headers) else values).encode()).hexdigest()[:16]
 
     def _last_copy(self, session: Session) -> tuple[JournalledPlan, RecordCopy, bool] | None:
@@ -247,7 +250,9 @@ class CopyRecords(NamedTuple):
                 f"such an offset; to copy all records again, first run `{reset}`"
             )
         planned_ms = now_ms()
-        filters = self._scanned(session, source, selection, planned_ms)
+        earlier = earlier_copies(session, topic.id_text, selection.spans, self.target)
+        filters = self._scanned(session, source, selection, planned_ms, earlier)
+        warnings += self._repeat_warnings(session, selection)
         searched = filters.description if filters else ""
         warnings += [filters.mask_note] if filters and filters.mask_note else []
         if selection.origins:
@@ -271,13 +276,26 @@ class CopyRecords(NamedTuple):
         copy["new_settings"] = new_settings
         if searched:
             copy.update({"planned_ms": planned_ms, "searched": searched, "skips_unreadable": self.skips_unreadable})
-        self._refuse_repeat_after_skip(session, copy)
-        warnings += repeat_warnings(session, copy)
+        if self.skips_copied:
+            copy["leaves_out"] = earlier
+        else:
+            self._refuse_repeat_after_skip(session, copy)
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]
         plan = _copy_plan(copy, selection.count if self.target else selection.origins.total(), lines)
         about = tuple(change.resource for change in (*plan.changes, *creation.changes))
         plan = plan._replace(steps=(plan.steps[0]._replace(about=about),), warnings=(*warnings, *plan.warnings))
         return merge_plans(plan.title, (creation, plan)) if creation.steps else plan
+
+    def _repeat_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
+        if not (count := selection.repeats.total()):
+            return
+        plans = list(selection.repeats)
+        finding = f"{with_noun('plan', plans)} {'have' if plans[1:] else 'has'} already copied {count:,} of the records"
+        if self.skips_copied:
+            yield f"{finding}, which this copy leaves out"
+        else:
+            command = copy_command(session, self.given, skip_copied=True)
+            yield f"{finding}, which the target would get twice; to copy only the others, run `{command}`"
 
     def _redrive_warnings(self, session: Session, selection: CopySelection) -> Iterator[str]:
         def original_command(origin: RecordOrigin, offset: int) -> str:
@@ -294,14 +312,17 @@ class CopyRecords(NamedTuple):
         yield from selection.missing.doubts(self.source, selection.origins, exists)
 
     def _scanned(
-        self, session: Session, source: Session, selection: CopySelection, planned_ms: int
+        self, session: Session, source: Session, selection: CopySelection, planned_ms: int, earlier: list[EarlierCopy]
     ) -> RecordSelection | None:
         """Read the records if the plan depends on them, and return the filters. Raises OperationFailed for a
         record that the filters cannot examine."""
         filters = record_selection(source, self.source, self.filters, planned_ms)
         needs_scan = self.target is None or bool(self.at_most)
-        if needs_scan or (self.group and filters):
-            selection.scan(filters, self.at_most, finds_origins=self.target is None)
+        if needs_scan or earlier or (self.group and filters):
+            copied = CopiedRecords(source, self.source, self.target, earlier)
+            selection.scan(
+                filters, self.at_most, copied, finds_origins=self.target is None, skips_copied=self.skips_copied
+            )
         if needs_scan and selection.unexamined and not self.skips_unreadable:
             message = f"nothing was copied: the filters cannot examine topic {self.source}, {selection.unexamined}"
             raise OperationFailed(message, unreadable_advice(session, self.given))

@@ -36,6 +36,7 @@ from logctl.admin.copying.arguments import (
 from logctl.admin.copying.checks import check_group, check_topics, known_settings
 from logctl.admin.copying.chunks import ChunkMaker, CopyChunk, RefusedRecord, UnexaminedRecord
 from logctl.admin.copying.progress import CopyProgress, read_progress, save_progress
+from logctl.admin.copying.repeats import CopiedRecords
 from logctl.admin.copying.source import committed_reader, refuse_cancelled, selection_of, source_session
 from logctl.admin.copying.writer import CopyWriter
 from logctl.admin.listings.wording import counted
@@ -208,7 +209,9 @@ class _CopyRun:
         settings = known_settings(self._session, copy["targets"])
         limits = {name: limit_of(known.values, "max.message.bytes") for name, known in settings.items()}
         self._selection = selection_of(source, copy)
-        maker = ChunkMaker(copy, self._selection, limits, writer.pace)
+        target, earlier = None if copy["to_origin"] else next(iter(copy["targets"])), copy.get("leaves_out")
+        copied = CopiedRecords(source, copy["source"], target, earlier) if earlier else None
+        maker = ChunkMaker(copy, self._selection, limits, writer.pace, copied)
         reader = committed_reader(
             source, copy["source"], [(number, self._committed[number], end) for number, end in ends.items()]
         )

@@ -20,6 +20,7 @@ from logctl.client.positions import PositionKind, TopicPartition, ranges
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
+    from logctl.admin.copying.repeats import CopiedRecords
     from logctl.admin.records.selection import RecordSelection
     from logctl.wire.records import Record
 
@@ -38,6 +39,8 @@ class CopySelection:
         self.unexamined = ""
         self.origins, self.unrouted = Counter[str](), Counter[str]()
         self.misses = Counter[int]()
+        self.repeats = Counter[str]()
+        """The selected records that earlier copies have brought, by the id of the plan."""
         self.missing = MissingParts()
         self.missing_origins: list[str] = []
         """For each origin that does not exist, the filter NAME=VALUE of the header that names that origin."""
@@ -79,7 +82,15 @@ class CopySelection:
             raise failure
         return {place: entry.offset for place, entry in offsets.get(group, {}).items()}
 
-    def scan(self, selection: RecordSelection | None, at_most: int | None, *, finds_origins: bool) -> None:
+    def scan(
+        self,
+        selection: RecordSelection | None,
+        at_most: int | None,
+        copied: CopiedRecords,
+        *,
+        finds_origins: bool,
+        skips_copied: bool,
+    ) -> None:
         """Count the selected records, and end the spans behind the first `at_most` of them."""
         self.count, read = 0, 0
         reached = {number: first for number, first, _ in self.spans}
@@ -89,16 +100,21 @@ class CopySelection:
                 read += len(records)
                 show(f"read {counted(read, 'record')} of topic {self.topic} for the preview")
                 matching, doubts = examined(selection, self.topic, records)
-                kept = [records[index] for index in matching[: None if at_most is None else at_most - self.count]]
+                repeats = copied.plans_by_offset(number, [records[index] for index in matching])
+                left_out = repeats.keys() if skips_copied else ()
+                kept = [records[index] for index in matching if records[index].offset not in left_out]
+                kept = kept[: None if at_most is None else at_most - self.count]
                 self.count += len(kept)
                 is_full = self.count == at_most
                 passed_doubts = [doubt for doubt in doubts if not is_full or doubt[0] < kept[-1].offset]
+                passed_repeats = [offset for offset in repeats if not is_full or offset <= kept[-1].offset]
+                self.repeats.update(repeats[offset] for offset in passed_repeats)
                 for offset, reason in passed_doubts[:1]:
                     self.unexamined = self.unexamined or f"partition {number}, offset {offset}: {reason}"
                 if finds_origins:
                     self._count_origins(number, kept)
                 # The spans include the unexamined records, so that the copy counts them.
-                taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts}
+                taken = {record.offset for record in kept} | {offset for offset, _ in passed_doubts} | {*passed_repeats}
                 if taken:
                     reached[number] = max(taken) + 1
                     before_end = sum(record.offset < reached[number] for record in records)

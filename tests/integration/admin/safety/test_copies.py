@@ -110,7 +110,7 @@ def test_another_command_for_copied_records_warns_and_names_the_later_records(lo
     fill(numbered(2, first=6))
     preview = logctl(f"{COPY} {other} --dry-run")
     assert "has already copied" in preview.err
-    assert "has already copied" not in logctl(f"{hinted(preview)} -y").err
+    assert "would get twice" not in logctl(f"{hinted(preview)} -y").err
     assert copied() == list(range(8))
 
 
@@ -123,16 +123,21 @@ def test_dead_letters_of_a_missing_origin_can_be_sent_later(logctl, fill, copied
     assert (logctl("record consume @-gone").out.split(), copied()) == (["0", "2"], [1])
 
 
-@pytest.mark.parametrize("first", ["--key key-3", "--offsets 0:2-4", "--offsets 0:2-5 --key key-3"])
-def test_the_hints_after_a_partial_copy_bring_each_record_once(logctl, fill, copied, first):
+@pytest.mark.parametrize("last", ["", "--group @", "--search key=key-*", "-n 3 --group @"])
+@pytest.mark.parametrize(
+    "earlier", [["--key key-3"], ["--offsets 0:2-4"], ["--key key-1", "--offsets 0:4-5"], ["--key key-0", "--grep 3"]]
+)
+def test_the_hint_after_partial_copies_brings_each_record_once(logctl, fill, copied, earlier, last):
     fill(numbered(6))
-    logctl(f"{COPY} {first} -y")
-    for _ in range(2):
-        warning = logctl(f"{COPY} --group @ --dry-run").err
-        for command in re.findall(r"run `logctl (.*?)`", warning):
-            logctl(f"{command} -y")
-        if "--from end" in warning:
-            break
+    for options in earlier:
+        assert "already copied" not in logctl(f"{COPY} {options} -y").err
+    count = len(copied())
+    preview = logctl(f"{COPY} {last.removeprefix('-n 3')} --dry-run")
+    assert f"already copied {count} of the records" in preview.err
+    if last.startswith("-n"):
+        logctl(f"{COPY} {last} --skip-copied -y")
+        assert len(copied()) == count + 3
+    logctl(f"{hinted(preview)} -y")
     assert copied() == list(range(6))
 
 
