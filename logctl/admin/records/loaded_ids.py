@@ -55,10 +55,11 @@ class LoadedIds:
                     self._note(f"only the first {_IDS_MAX} schema ids of the input were checked")
                 continue
             if not self._obstacle and (fault := self._ask(use, payload, source_topic)):
+                suffix = "-key" if part == "key" else ""
                 self._session.front_end.warn(
                     f"the input has {part}s with the schema id {use.schema}, but {fault}; if the id comes from another "
-                    "registry, consumers will misread these records or fail: export with `record consume --decode`, "
-                    f"and load with {'--encode' if part == 'value' else '--encode-key'}"
+                    "registry, consumers will misread these records or fail: export with "
+                    f"`record consume --decode{suffix}`, and load with --encode{suffix}"
                 )
             if self._obstacle and not use.is_doubtful:
                 self._note(f"the schema ids of the input were not checked: {self._obstacle}")

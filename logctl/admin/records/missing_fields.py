@@ -106,7 +106,7 @@ class FieldSample:
                 documents.append(searched_document(record, field.part, self._decoder))
         if field.path is None:
             fields = [next(_paths(key, "key:$"), "") for key in documents if isinstance(key, dict)]
-            is_plain_text = term.sign == "=" and not term.operand.startswith(("{", "*"))
+            is_plain_text = term.sign == "=" and not term.operand.startswith("*")
             return f"the keys are objects: search for a field, such as {fields[0]}" if fields and is_plain_text else ""
         if found := [value for document in documents for value in field.path.found(document)]:
             is_list = term.sign == "=" and all(isinstance(value, list) for value in found)

@@ -293,7 +293,7 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
             raise UsageError(f"line {number}: {name}_schema_id must be the id of a schema in the registry")
         return _bytes_of(item, name, number)
     if item.get(f"{name}_encoding") not in (None, _AVRO_JSON):
-        hint = f"give the {name} as JSON, or omit {name}_schema_id and the schema options to write the bytes unchanged"
+        hint = f"export with --decode{'-key' * (name == 'key')}, or omit {name}_schema_id and the schema options"
         raise UsageError(f"line {number}: the field {name}_encoding cannot be combined with a schema", hint)
     if not isinstance(message, str | None):
         raise UsageError(f"line {number}: {name}_message must be the name of a Protobuf message")

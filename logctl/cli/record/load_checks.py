@@ -47,7 +47,7 @@ class LoadChecks:
                 "dead letter",
                 f"line {line} is a dead letter, and keeps the headers about its failure, which can shorten its "
                 f"retries; to send it back without them, load it into topic {source}, and run "
-                f"`logctl record copy {source} --to-origin --offsets ...` with the offsets that the load prints",
+                f"`logctl record copy {source} --to-origin` with your --group, or with the --offsets of the load",
             )
 
     def _warn_once(self, kind: str, sentence: str) -> None:
