@@ -54,3 +54,5 @@ class Difference(NamedTuple):
     """The field was added to a declaration without a list of fields, so not even --delete removes the field."""
     is_recreated: bool = False
     """The topic was deleted and created again since the last apply. `author` has deleted the topic."""
+    is_unmerged: bool = False
+    """An apply from outside the default branch has made the difference."""

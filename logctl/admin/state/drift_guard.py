@@ -7,7 +7,7 @@ from collections.abc import Collection
 from functools import partial
 from typing import Final
 
-from logctl.admin.changes.drift import Difference, OnDrift
+from logctl.admin.changes.drift import EXISTENCE, Difference, OnDrift
 from logctl.admin.changes.operation import Plan, StateFiles
 from logctl.admin.changes.plan_files import state_file_owners
 from logctl.admin.changes.resource_kinds import ResourceKind
@@ -93,12 +93,13 @@ def _with_drift_warnings(plan: Plan, session: Session) -> Plan:
 
 
 def _harm(drift: Difference, at_risk: Collection[str]) -> str:
-    """Return what the revert does that -y does not confirm; else ''. The deletion of a whole topic is asked for by
-    --delete or --prune."""
+    """Return what the revert does that -y does not confirm; else ''. --delete asks for the deletion of a stray topic,
+    but a topic that a colleague's unmerged files declare is no stray."""
     kind, name = drift.resource
     if kind == "topic":
         is_declared_retention = drift.field in _RETENTION and bool(drift.where)
-        return "deletes records" if is_declared_retention and name in at_risk else ""
+        is_unmerged_topic = drift.field == EXISTENCE and drift.is_unmerged
+        return "deletes records" if (is_declared_retention or is_unmerged_topic) and name in at_risk else ""
     if kind not in ("acl", "user") or not drift.author:
         return ""
     is_denial = kind == "acl" and name.startswith("deny ")

@@ -89,6 +89,7 @@ class Comparison:
                     is_edited=self._is_edited(compared, difference) and not self._is_overruled(compared),
                     is_recreated=is_recreated,
                     is_added=stays,
+                    is_unmerged=self._is_unmerged(compared, difference),
                     is_unlisted=stays and not compared.is_complete,
                 )
                 may_be_apply = is_recreated or has_rivals or self._is_unmerged(compared, difference)

@@ -5,6 +5,8 @@ import subprocess
 import pytest
 from support.fakes.state_site import StateSite, write
 
+from logctl.admin.state.drift_guard import _harm
+
 SHORT, LONG, LONGER = ({"retention.ms": value} for value in ("90", "365", "400"))
 MAIN = {"topics": {"a": SHORT}, "readers": ["web", "mail"]}
 HOTFIXES = {
@@ -138,3 +140,10 @@ def test_a_colleagues_working_copy_keeps_a_hotfix_that_it_has_not_edited(site, h
         assert len(site.run("bo", {**MAIN, "readers": [*MAIN["readers"], "bo"]}).state_files.drift) == 1
     assert (site.topics, site.readers - {"bo"}) == after_hotfix
     assert len(site.run("job", MAIN).state_files.drift) == 2
+
+
+def test_the_deletion_of_a_colleagues_unmerged_topic_needs_a_decision(site):
+    site.run("ada", HOTFIXES["creation"])
+    [drift] = site.run("job", MAIN).state_files.drift
+    assert _harm(drift, {drift.resource.name}) == "deletes records"
+    assert _harm(drift._replace(is_unmerged=False), {drift.resource.name}) == ""
