@@ -60,6 +60,7 @@ class TopicForecast:
                     names.add(creation["name"])
                 if self._is_complete:
                     names.update(_reshaped(step))
+                    names.update([step.arguments["name"]] if step.action == "topic.create" else ())
         wanted = None if self._is_complete else sorted(settings)
         if reaches_all:
             self._reader.load_all(wanted)
@@ -110,7 +111,9 @@ class TopicForecast:
         partitions = len(replicas) or arguments.get("partitions") or 0
         factor = min(map(len, replicas.values()), default=arguments.get("replication_factor") or 0)
         defaults = self._defaults(self._reader.running[0], self._broker_edits)
-        if not (partitions and factor and POLICY in defaults) or self._is_complete:
+        if (namesake := self._reader.topics.get(name)) and partitions and factor:  # the controller would refuse
+            defaults = {setting: value for setting, value in namesake.inherited.items() if value} | defaults
+        elif not (partitions and factor and POLICY in defaults) or self._is_complete:
             validated = self._reader.validated_defaults(name, partitions, factor)
             defaults = validated | defaults | {count: validated[count] for count in (PARTITIONS, FACTOR) if validated}
         default_partitions, default_factor = (max(0, int(defaults.pop(count, 0))) for count in (PARTITIONS, FACTOR))

@@ -21,6 +21,7 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, ob
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.listings.wording import counted, join_names
+from logctl.client.admin.groups import may_describe
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
 from logctl.client.names import TEAM_TOPICS, is_internal, no_match
@@ -237,9 +238,23 @@ class PointRun:
                 inherit_newest_time(source.topics[place[0]], self._earlier[place[0]][1])
             if start < end:
                 spans[place] = start, end
-        for name, (_, topic) in self._earlier.items() if source.lacks_groups else ():
-            source.topics[name]["groups"] = topic["groups"] | source.topics[name]["groups"]
+        self._keep_unread_groups()
         return spans
+
+    def _keep_unread_groups(self) -> None:
+        """Take over the earlier offsets of the groups that could not be read, or that this user may not see. Without
+        offsets, a restored group would skip its records."""
+        source, cluster = self.source, self._session.cluster
+        earlier = {name: topic["groups"] for name, (_, topic) in self._earlier.items()}
+        absent = sorted({group for name in earlier for group in earlier[name].keys() - source.topics[name]["groups"]})
+        if absent and not source.lacks_groups:
+            is_visible = may_describe(cluster, {min(cluster.brokers): absent}, self._session.deadline)
+            absent = [group for group in absent if not is_visible.get(group)]
+            if absent:
+                source.warnings.append(f"this user may not see {join_names(absent)}, whose earlier offsets are kept")
+        for name, groups in earlier.items():
+            kept = {group: groups[group] for group in absent if group in groups}
+            source.topics[name]["groups"] = kept | source.topics[name]["groups"]
 
     def _is_new(self, place: TopicPartition) -> bool:
         """Return whether the partition was created since the last run that would have saved it."""

@@ -110,3 +110,26 @@ def test_a_restore_without_the_right_to_write_changes_nothing(node, ann, option)
     assert (name in ann("topic list").out) == bool(option)
     if option:
         assert ann(f"record consume {name}").out == "record\n"
+
+
+def test_a_point_keeps_the_offsets_of_a_group_that_its_user_cannot_see(node, ann, tmp_path):
+    def admin(line):
+        done = node.logctl(*line.split(), LOGCTL_BACKUP_STORE=str(tmp_path / "store"))
+        assert not done.code, done.err
+        return done
+
+    ann("topic create shared")
+    ann("record produce shared")
+    admin("group reset others --topic shared --to-latest -y")
+    admin("acl grant --principal User:bob --group others --operation read -y")
+    admin("backup create --topic shared")
+    assert "whose earlier offsets are kept" in ann("backup create --topic shared").err
+    assert "set the offsets of group others" in admin("backup restore --topic shared --as seen --dry-run").out
+
+
+def test_a_rule_judges_a_restore_into_an_existing_topic_by_what_the_topic_inherits(node, ann, tmp_path):
+    lose(ann, "ruled", "retention.ms=1d")
+    ann("topic create ruled --config retention.ms=1d")
+    (rules := tmp_path / "rules.yaml").write_text("topics: [{require: topic.cleanup_policy == 'delete', message: No.}]")
+    ann(f"context set ann --rules {rules}")
+    assert "restored 1 record" in ann("backup restore --topic ruled -y").err
