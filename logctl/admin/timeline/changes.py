@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.common.patterns import matches
@@ -34,10 +34,11 @@ def affected_resources(record: JournalledPlan) -> list[str]:
     the plan affects the whole cluster."""
     with suppress(LookupError, TypeError, AttributeError):  # a colleague's entry may be malformed
         affected = {
-            _resource(change["kind"], change["name"], change.get("before") is None)
+            resource
             for change in record.document["changes"]
             if change["kind"] not in ("member", "min-isr")
             and (change["kind"] != "throttles" or not record.moves_replicas)
+            for resource in _resources(change["kind"], change["name"], change.get("before"))
         }
         removals = (step for step in record.document["steps"] if step["action"] == "member.remove")
         affected.update(f"group {step['arguments']['group']}" for step in removals)
@@ -50,6 +51,14 @@ def _was_refused(record: JournalledPlan) -> bool:
     """Return whether the plan failed without an effect. A failed move may have copied data."""
     has_no_success = all(step.state == "failed" for step in record.steps.values())
     return record.state == "failed" and has_no_success and not record.moves_replicas
+
+
+def _resources(kind: str, name: str, before: Mapping[str, Any] | None) -> list[str]:
+    """Return what one change affects. A transaction affects the topics that it wrote, which earlier releases did not
+    journal. Its commits in the offsets topic do not concern every group."""
+    if kind == "transaction" and before and "topics" in before:
+        return [f"topic {topic}" for topic in before["topics"] if topic != OFFSETS_TOPIC]
+    return [_resource(kind, name, before is None)]
 
 
 def _resource(kind: str, name: str, is_new: bool) -> str:

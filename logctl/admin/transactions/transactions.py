@@ -247,7 +247,7 @@ class Terminate(NamedTuple):
             TerminateArguments(transactional_id=self.transactional_id, timeout_ms=before["timeout_ms"]),
             about=(self.resource,),
         )
-        reviewed = {key: before[key] for key in ("producer_id", "open", "transaction")}
+        reviewed = {key: before[key] for key in ("producer_id", "open", "transaction", "topics")}
         change = Change(self.resource, reviewed, {"open": False, "transaction": None})
         return Plan(title, (change,), (step,), wants=self.wants())
 
@@ -265,6 +265,7 @@ def observe_transactions(session: Session, names: tuple[str, ...]) -> ObservedSt
             "timeout_ms": one.timeout_ms,
             "transaction": _identity(one) if one.is_open else None,
             "partitions": [f"{topic}-{number}" for topic, number in one.places],
+            "topics": sorted({topic for topic, _ in one.places}),
         }
         for one in found.transactions
     }

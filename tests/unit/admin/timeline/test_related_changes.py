@@ -6,8 +6,8 @@ from logctl.admin.journal.history import JournalledPlan
 from logctl.admin.timeline.changes import group_filter, related_changes, resource_filter
 
 
-def is_shown(kind, name, outcome="done", steps=(), is_related=None, **past):
-    document = {"changes": [{"kind": kind, "name": name, "before": None}], "steps": steps}
+def is_shown(kind, name, outcome="done", steps=(), is_related=None, before=None, **past):
+    document = {"changes": [{"kind": kind, "name": name, "before": before}], "steps": steps}
     record = JournalledPlan("id", {"at": "1970-01-01T00:00:05Z", "plan": document})
     record.outcome = outcome
     return any(related_changes([record], is_related or group_filter("billing", ["orders"], ["app"]), **past))
@@ -36,6 +36,22 @@ def test_changes_of_other_resources_are_left_out(kind, related, unrelated):
 def test_the_removal_of_a_member_concerns_only_its_group(group):
     steps = [{"action": "member.remove", "arguments": {"group": group}}]
     assert is_shown("member", f"a client of group x of group {group}", steps=steps) == (group == "billing")
+
+
+@pytest.mark.parametrize(("topics", "shown"), [(["tips"], False), (["orders", "tips"], True), ([], False)])
+def test_a_terminated_transaction_concerns_the_topics_that_it_wrote(topics, shown):
+    assert is_shown("transaction", "pay", before={"topics": topics}) == shown
+    assert (
+        is_shown("transaction", "pay", before={"topics": topics}, is_related=resource_filter({"topic orders"})) == shown
+    )
+
+
+def test_a_transaction_that_was_journalled_without_its_topics_may_concern_any_group():
+    assert is_shown("transaction", "pay", before={"open": True})
+
+
+def test_the_offsets_of_another_group_in_a_transaction_are_left_out():
+    assert not is_shown("transaction", "pay", before={"topics": ["__consumer_offsets", "tips"]})
 
 
 def test_a_refused_change_is_left_out():

@@ -112,6 +112,7 @@ ONGOING: dict[str, Any] = {
     "timeout_ms": 60_000,
     "transaction": "epoch 3, begun at noon",
     "partitions": ["orders-0", "orders-1"],
+    "topics": ["orders"],
 }
 
 
@@ -122,6 +123,7 @@ def test_an_open_transaction_is_terminated_and_its_timeout_stays() -> None:
     assert step.arguments == {"transactional_id": "pay", "timeout_ms": 60_000}
     assert "fence producer 7 (epoch 3) and abort its writes to 2 partitions" in step.sentence
     assert change.after == {"open": False, "transaction": None}
+    assert change.before["topics"] == ["orders"]
 
 
 def test_a_transactional_id_with_nothing_open_needs_nothing() -> None:
