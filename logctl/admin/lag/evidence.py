@@ -95,6 +95,10 @@ class LagEvidence:
     """When the group's records in the offsets topic were last read."""
     left_s: float = -math.inf
     """When a group without members was last active, if that time is known without the group's past."""
+    quit_s: float = -math.inf
+    """When the last member left, if the log shows a service that has ended while records still arrived."""
+    first_delays_s: dict[str, float] = field(default_factory=dict)
+    """How late the group read each topic at most, at the beginning of the past that was last read."""
     replaced_s: float = -math.inf
     """When a long standstill last ended with another owner, as after a reset."""
     resets: dict[TopicPartition, OffsetReset] = field(default_factory=dict)

@@ -461,7 +461,8 @@ class _Judge:
         if pace is None:
             return self._undecided(position, "{} unread; a lag trend needs more than one sample")
         delay_s = self._topics[entry.topic].delays_s[0]
-        if (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
+        has_slowed = slow and habits.has_read_sooner(evidence, entry, max(self._interval_s, position.rhythm_s))
+        if not has_slowed and (slow or abs(pace.gain) <= pace.write_rate / 2) and self._is_delayed_as_usual(position):
             if self._slips(position, delay_s):
                 return self._undecided(position, "{} unread; the lag grows beyond the usual delay", "lag-growing")
             return LagVerdict("ok", f"the consumer usually reads {_text(delay_s)} late", progress="delayed")

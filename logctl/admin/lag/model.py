@@ -49,6 +49,8 @@ class JudgedGroup(NamedTuple):
     """The age of a group that may be in one of its first cycles."""
     is_growing: bool = False
     """The lag is higher than in one of the last samples."""
+    has_quit: bool = False
+    """The group ran like a service within the past, and records arrived after its last member left."""
 
 
 class LagModel:
@@ -137,8 +139,15 @@ class LagModel:
         age_s = evidence.samples[-1].at_s - evidence.young_since_s
         young_for_s = age_s if age_s < PAST_S and not allowed_s else None
         is_growing = bool(lag.total) and any(lag_growths(evidence.samples))
+        has_quit = evidence.quit_s >= max(evidence.memberships[-1].at_s, evidence.samples[-1].at_s - PAST_S)
         return JudgedGroup(
-            lag, whole, verdicts, was_reset=bool(evidence.resets), young_for_s=young_for_s, is_growing=is_growing
+            lag,
+            whole,
+            verdicts,
+            was_reset=bool(evidence.resets),
+            young_for_s=young_for_s,
+            is_growing=is_growing,
+            has_quit=has_quit,
         )
 
 

@@ -16,6 +16,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.commit_pattern import PAST_S, PATIENCE_S, pattern_of
+from logctl.admin.lag.earlier_work import first_delays_s, has_quit
 from logctl.admin.lag.evidence import NO_REBALANCES, LagEvidence, Membership, Rewind, Standstill, Wait, is_cleared
 from logctl.admin.lag.resets import add_resets, reset_times_ms, without_resets
 from logctl.admin.lag.trend import latest_until
@@ -65,6 +66,8 @@ def add_past(evidence: LagEvidence, past: GroupPast) -> None:
     for index, own in enumerate(moves):
         ends = past.ends.get(timeline.places[index], ())
         _replace_waits(evidence, timeline, index, own, known_s, resets_ms, has_arrivals=len(set(ends)) > 1)
+    evidence.first_delays_s = first_delays_s(past, moves, evidence.lag, resets_ms)
+    evidence.quit_s = evidence.time_s(past.log.changes[-1].at_ms) if has_quit(past, evidence.lag) else -math.inf
     if not evidence.has_past:
         _date_birth(evidence, past, moves)
         _add_earlier_time(evidence, past, timeline, moves, known_s)

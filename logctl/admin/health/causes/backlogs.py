@@ -136,8 +136,9 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             lag.total,
             lag.is_fully_scaled,
             young_for_s,
+            has_quit,
         )
-        for lag, _, verdicts, quota, low_quota, _, young_for_s, _ in groups
+        for lag, _, verdicts, quota, low_quota, _, young_for_s, _, has_quit in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
 

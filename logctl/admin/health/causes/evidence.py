@@ -93,6 +93,8 @@ class Backlog(NamedTuple):
     """Each partition has a member of its own."""
     young_for_s: float | None = None
     """The age of a group that may be in one of its first cycles."""
+    has_quit: bool = False
+    """The group lately ran like a service, and records arrived after its last member left."""
 
     def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""

@@ -330,8 +330,8 @@ def _next_offset(entry: PartitionLag) -> int:
 
 
 def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
-    """A group whose topics receive no records may be a finished batch job, and a group that has just
-    lost its members may be restarting: neither is a fault."""
+    """Return the cause for a group without members. It is a note if the group may be restarting, or if its topics
+    get no records and it may be a batch job or retired."""
     stuck = [judged for judged in backlog.partitions if judged[1].word == "stopped"]
     if not stuck or any(verdict.progress == "overdue" for _, verdict in stuck):
         return None
@@ -340,7 +340,7 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
     unread = backlog.partitions  # includes the backlogs that are too recent for a verdict
     return cause(
         "group-stopped",
-        "warning" if is_written and is_lasting else "info",
+        "warning" if (is_written or backlog.has_quit) and is_lasting else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
         f"no members, {_unread_text(evidence, backlog, unread)}",
