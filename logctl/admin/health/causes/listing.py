@@ -200,6 +200,8 @@ def _cause_lines(cause: Cause) -> Iterator[str]:
     yield f"{cause['severity']}: {cause['title']}"
     yield f"  {cause['detail']}"
     yield from (f"  - {effect}" for effect in cause["effects"])
+    if needs_attention(cause) and (quiet_until_ms := cause.get("quiet_until_ms")):
+        yield f"  the group is new, so a watch holds back its first message until {iso_time(quiet_until_ms)[:19]}Z"
     if cause["hint"]:
         yield f"  hint: {cause['hint']}"
     yield from (f"  {remedy['label']}: {remedy['command']}" for remedy in cause["remedies"])

@@ -36,6 +36,7 @@ from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.lag.alerts import worst_first
 from logctl.admin.lag.model import JudgedGroup
+from logctl.admin.listings.units import iso_time
 from logctl.client.admin.group_kinds import NOWHERE, Group
 from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 from logctl.common.errors import DeadlineExceeded
@@ -405,3 +406,11 @@ def test_a_late_group_has_an_age_and_gets_more_consumers_only_if_they_would_read
     [cause] = causes(backlogs=backlogs_of([JudgedGroup(GroupLag(group, rows), verdict, [verdict] * partitions)]))
     assert cause["detail"].endswith("unread, the oldest 45 s old")
     assert cause["hint"].startswith(advice)
+
+
+def test_the_text_says_until_when_a_watch_holds_back_the_message_about_a_new_group():
+    old = backlog("stalled", still_s=300)
+    held = "the group is new, so a watch holds back its first message until"
+    assert held not in "\n".join(health_lines(causes(backlogs=[old])))
+    [found] = causes(backlogs=[old._replace(young_for_s=400)])
+    assert f"  {held} {iso_time(NOW_MS + 360_000)[:19]}Z" in health_lines([found])
