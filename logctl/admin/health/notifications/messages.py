@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.health.causes.model import UNCHECKED_MARK
-from logctl.admin.health.notifications.problems import ProblemEvent, offers_skip, problem_key, stalled_record
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.health.causes.model import UNCHECKED_MARK, positional
+from logctl.admin.health.notifications.problems import LAG_KINDS, ProblemEvent, offers_skip, problem_key, stalled_record
 from logctl.admin.health.notifications.reminders import Reminder
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import iso_time
 from logctl.admin.listings.wording import counted
+from logctl.common.system import shell_words
 
 _DETAILED: Final = 5
 _NAMED: Final = 50
@@ -56,20 +59,22 @@ class Notification(NamedTuple):
         return next(filter(fits, shorter), _SHORTENED)
 
 
-def notification_of(events: Sequence[Update], open_count: int, cluster: str, command: str) -> Notification:
-    """Return one message with each problem's latest event, the worst first. `command` shows the cluster's health."""
+def notification_of(events: Sequence[Update], open_count: int, cluster: str, target: ClusterTarget) -> Notification:
+    """Return one message with each problem's latest event, the worst first. Its commands select `target`."""
     latest = {problem_key(event.cause): event for event in events}.values()
     ordered = sorted(latest, key=lambda event: (event.transition == "ended", event.cause["severity"] != "critical"))
     first = ordered[0]
     level: NotificationType = "failure" if first.cause["severity"] == "critical" else "warning"
     count = f" ({len(ordered):,} updates)" if len(ordered) > 1 else ""
     remaining = counted(open_count, "open problem") if open_count else "all clear: every announced problem has ended"
-    footer = [remaining, f"show the present state: {command}"]
+    footer = [remaining]
+    if not all(map(_is_unlisted_lag, ordered)):
+        footer.append(f"show the present state: {command_for(target, 'logctl cluster health')}")
     return Notification(
         "success" if first.transition == "ended" else level,
         neutral(f"{cluster}{count}: {_heading(first)}"),
-        [neutral(line) for line in (*_lines(ordered, is_brief=False), *footer)],
-        [neutral(line) for line in (*_lines(ordered, is_brief=True), *footer)],
+        [neutral(line) for line in (*_lines(ordered, target, is_brief=False), *footer)],
+        [neutral(line) for line in (*_lines(ordered, target, is_brief=True), *footer)],
         cluster=cluster,
     )
 
@@ -81,28 +86,48 @@ def _heading(event: Update) -> str:
     return f"{event.cause['severity']}{_MARKS[event.transition]}: {title}"
 
 
-def _lines(events: Sequence[Update], *, is_brief: bool) -> Iterator[str]:
+def _is_unlisted_lag(event: Update) -> bool:
+    """Return whether the event repeats a group's lag of which health no longer warns."""
+    return event.transition == "unseen" and event.cause["kind"] in LAG_KINDS
+
+
+def _lines(events: Sequence[Update], target: ClusterTarget, *, is_brief: bool) -> Iterator[str]:
     for event in events[:_DETAILED]:
         yield _heading(event)
-        yield from _details(event, is_brief=is_brief)
+        yield from _details(event, target, is_brief=is_brief)
         yield ""
-    yield from map(_heading, events[_DETAILED:_NAMED])
+    for event in events[_DETAILED:_NAMED]:
+        yield _heading(event)
+        yield _figures(event, is_brief=True)
     if len(events) > _NAMED:
         yield f"and {len(events) - _NAMED:,} more"
 
 
-def _details(event: Update, *, is_brief: bool) -> Iterator[str]:
+def _figures(event: Update, *, is_brief: bool) -> str:
+    """Return the line with a problem's figures and their time."""
+    detail, at_ms = (
+        (event.figures, event.figures_ms) if isinstance(event, Reminder) else (event.cause["detail"], event.at_ms)
+    )
+    if event.transition == "ended" or not at_ms:
+        return f"last seen: {_shortened(detail)}"
+    if event.transition == "unseen" and at_ms < event.at_ms:
+        return f"last seen at {_minute(at_ms)}: {_shortened(detail)}"
+    return f"{_shortened(detail) if is_brief else detail} (as of {_minute(at_ms)})"
+
+
+def _details(event: Update, target: ClusterTarget, *, is_brief: bool) -> Iterator[str]:
     cause = event.cause
     if event.transition == "ended":
         yield f"open from {_minute(event.announced_ms)} to {_minute(event.at_ms)}"
-        yield f"last seen: {_shortened(cause['detail'])}"
-        return
-    if isinstance(event, Reminder):
+    elif isinstance(event, Reminder):
         yield f"open since {_minute(event.announced_ms)}"
-    if event.transition == "unseen":
-        yield f"last seen: {_shortened(cause['detail'])}"
+    yield _figures(event, is_brief=is_brief)
+    if _is_unlisted_lag(event):
+        yield "this watch saw the fault, and no recovery since; a new command may take a lasting lag for usual"
+        words = ["logctl", "group", "lag", *positional(cause["subject"].removeprefix("group "))]
+        yield f"show the group's lag: {command_for(target, shell_words.join(words))}"
+    if event.transition in ("ended", "unseen"):
         return
-    yield f"{_shortened(cause['detail']) if is_brief else cause['detail']} (as of {_minute(event.at_ms)})"
     if not is_brief:
         yield from (f"- {effect}" for effect in cause["effects"])
     if cause["hint"] and not (is_brief and cause["remedies"]):

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.health.causes.evidence import GROUPS, Evidence
 from logctl.admin.health.causes.listing import HEALTH
 from logctl.admin.health.causes.mutes import with_mutes
@@ -116,8 +115,7 @@ def notifying(
 ) -> Iterator[HealthNotifier]:
     """Run a sender for each URL. Raises UsageError, and OperationFailed if the same watch is already running."""
     session = _with_explicit_target(session)
-    command = command_for(session.target, "logctl cluster health")
-    compose = partial(notification_of, cluster=_cluster_name(session), command=command)
+    compose = partial(notification_of, cluster=_cluster_name(session), target=session.target)
     watch = " ".join([session.context or _addresses(session), *sorted(set(checks)), *scope.state_words])
     remind_ms = None if remind_s is None else max(1, round(remind_s * 1000))
     with ExitStack() as stack:

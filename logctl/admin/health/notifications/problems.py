@@ -44,7 +44,8 @@ class Problem(NamedTuple):
     `is_restored`: only an earlier process saw the cause. `record`: of the last announced stall.
     `skips`: the records whose skip was announced. `new_stalls`: the returns that counted as new problems.
     `title`: as last announced. The end repeats that title, because a repair can change the cause's own title.
-    `usual_s`: the wait that a group's habits explained when the cause was first reported."""
+    `usual_s`: the wait that a group's habits explained when the cause was first reported.
+    `reported_ms`: the minute of the last round that reported the cause; 0 in the state of an earlier release."""
 
     cause: Cause
     seen_ms: int
@@ -63,6 +64,7 @@ class Problem(NamedTuple):
     new_stalls: int = 0
     was_losing: bool = False
     usual_s: float = 0.0
+    reported_ms: int = 0
 
     @property
     def is_open(self) -> bool:
@@ -180,14 +182,15 @@ def _is_quiet(cause: Cause, now_ms: int) -> bool:
 
 def _reported(problem: Problem | None, causes: Sequence[Cause], health: WatchRound) -> Problem:
     cause = _leading_cause(problem, causes, health.now_ms)
-    new = Problem(cause, health.now_ms, health.gaps)
+    minute_ms = health.now_ms - health.now_ms % 60_000  # the state is written whenever it changes
+    new = Problem(cause, health.now_ms, health.gaps, reported_ms=minute_ms)
     if problem is None or not _is_remembered(problem, health.now_ms):
         return new._replace(usual_s=health.usual_s(cause))
     if problem.ended_ms is not None:
         return new._replace(
             is_flapping=True, record=problem.record, new_stalls=problem.new_stalls, usual_s=problem.usual_s
         )
-    return problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False)
+    return problem._replace(cause=cause, gaps=health.gaps, gone_ms=None, is_restored=False, reported_ms=minute_ms)
 
 
 def _announced(problem: Problem, outages: Sequence[Problem], health: WatchRound) -> tuple[Problem, Transition | None]:

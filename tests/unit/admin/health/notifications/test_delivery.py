@@ -14,6 +14,7 @@ from support.fixtures.cli import run_in_process
 from support.waiting import wait_until
 
 from logctl.admin.contexts.session import FrontEnd
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.model import cause, read_remedy
 from logctl.admin.health.notifications.delivery import NotificationSender
 from logctl.admin.health.notifications.messages import notification_of
@@ -23,7 +24,7 @@ from logctl.admin.health.notifications.state_file import WatchStateFile
 from logctl.common.errors import OperationFailed
 
 pytestmark = pytest.mark.slow
-compose = partial(notification_of, cluster="prod", command="logctl cluster health -C prod")
+compose = partial(notification_of, cluster="prod", target=ClusterTarget(context="prod"))
 MARKUP = "<b>x</b> <!channel> @everyone [a](b) ``` *y*\nforged"
 CHATS = {
     "slack": "slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ",

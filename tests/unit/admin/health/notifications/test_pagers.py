@@ -13,6 +13,7 @@ from support.fakes.receivers import webhook
 from support.waiting import wait_until
 
 from logctl.admin.contexts.session import FrontEnd
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.health.causes.evidence import Evidence
 from logctl.admin.health.causes.listing import HEALTH
 from logctl.admin.health.causes.model import cause, read_remedy
@@ -26,7 +27,7 @@ from logctl.admin.health.notifications.state_file import WatchStateFile
 from logctl.admin.nodes.cluster_view import ClusterView
 
 HOUR_MS = 3_600_000
-compose = partial(notification_of, cluster="prod", command="logctl cluster health -C prod")
+compose = partial(notification_of, cluster="prod", target=ClusterTarget(context="prod"))
 
 
 def fault(name, severity="warning", **more):
