@@ -45,6 +45,11 @@ class LocalCopies(NamedTuple):
     topics: Mapping[str, TopicCopy]
     is_switching: bool = False
 
+    @property
+    def is_unfinished(self) -> bool:
+        """Whether the failover is still to come, or under way."""
+        return self.is_switching or not self.phase.is_failed_over
+
 
 def local_copies(cluster: Cluster, wanted: Collection[str], deadline: Deadline) -> list[LocalCopies]:
     """Return the mirrors that copy, or have copied, to one of the wanted topics of this cluster. A mirror whose state

@@ -86,8 +86,10 @@ def _warning(subject: str, sentence: str, hint: str | None) -> HealthFinding:
 
 def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]], now_ms: int) -> list[HealthFinding]:
     """Pure. A service gets some time to take a new query."""
-    findings, unassigned = [], []
+    findings, unassigned = list(_failover_notes(queries)), []
     for query, condition in queries:
+        if condition.awaited_mirror:
+            continue
         subject, is_unassigned = f"query {query.id}", condition.state == "unassigned"
         drops_records = condition.state == "running" and condition.is_watermark_ahead
         if is_unassigned and condition.status is None and now_ms - query.created_ms < STALE_AFTER_MS:
@@ -117,6 +119,16 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
         which = f"query {unassigned[0][0].id} is" if len(unassigned) == 1 else several
         findings.append(_warning(_SERVICE, f"{which} not run by any SQL service", unassigned[0][1].advice))
     return findings
+
+
+def _failover_notes(queries: Sequence[tuple[QueryDefinition, QueryCondition]]) -> Iterator[HealthFinding]:
+    """Yield a note for each mirror whose failover some queries wait for."""
+    for mirror in sorted({condition.awaited_mirror for _, condition in queries if condition.awaited_mirror}):
+        ids = [query.id for query, condition in queries if condition.awaited_mirror == mirror]
+        which = f"query {ids[0]} waits" if len(ids) == 1 else f"{len(ids):,} continuous queries wait"
+        yield HealthFinding(
+            SQL_CHECK, FindingSeverity.INFO, _SERVICE, f"{which} for the failover of mirror {mirror}", ""
+        )
 
 
 def _drop_findings(subject: str, status: QueryStatus, now_ms: int, *, may_warn: bool) -> Iterator[HealthFinding]:

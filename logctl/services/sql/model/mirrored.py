@@ -5,7 +5,7 @@ Theory of operation
 A mirror copies a query's inputs, results and definition, and translates the offsets of its group. The query's state
 holds offsets and topic ids of one cluster, and is not carried over. On the target the copied definition therefore
 fails, and the operator restarts the query. A stream continues at the translated offsets. A table is computed again,
-which replaces its rows.
+which replaces its rows. After a lost source the offsets do not match the results, so all results are computed again.
 
 A query that belongs to the target, such as the original query after a failback, must not read copied input whose
 results were copied too. That query waits while the mirror runs, and fails once the mirror has failed over. A query
@@ -61,6 +61,26 @@ def competing_mirror(
         if has_unread_copies and results.has_records and query.created_ms < entry.phase.failed_over_ms:
             return entry
     return None
+
+
+def copied_problem(mirror: LocalCopies, topic: str) -> str:
+    """Return why a query of the mirror's source cluster cannot read this input."""
+    return (
+        f"the query was defined on the source cluster of mirror {mirror.mirror}, and its input topic {topic} is a copy"
+    )
+
+
+def waiting_problem(query: QueryDefinition, mirror: LocalCopies) -> str:
+    """Return why a query of the target waits while a competing mirror runs."""
+    return f"mirror {mirror.mirror} copies both the query's input and its result topic {query.sink.topic}"
+
+
+def doubling_problem(query: QueryDefinition, mirror: LocalCopies) -> str:
+    """Return why a query of the target must not continue after the failover of a competing mirror."""
+    return (
+        f"mirror {mirror.mirror} has copied both the query's unread input and the results in topic "
+        f"{query.sink.topic}, so the query would compute the same input a second time"
+    )
 
 
 def restart_command(query: QueryDefinition, *, has_moved_offsets: bool) -> str:

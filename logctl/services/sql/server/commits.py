@@ -18,10 +18,12 @@ from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefini
 from logctl.services.sql.model.formats.encoding import topic_partition
 from logctl.services.sql.model.mirrored import (
     competing_mirror,
+    copied_problem,
     definitions_mirror,
+    doubling_problem,
     origin_mirror,
-    restart_command,
     skipping_advice,
+    waiting_problem,
 )
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
@@ -30,7 +32,7 @@ from logctl.services.sql.server.checkpoint import (
     committed_partitions_count,
     offsets_of,
 )
-from logctl.services.sql.server.problems import QueryFailed, restart_advice
+from logctl.services.sql.server.problems import QueryFailed
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 from logctl.wire.records import NewRecord
@@ -65,13 +67,10 @@ def _other_input(cluster: Cluster, query: QueryDefinition, topic: str, deadline:
     mirror = origin_mirror(query, topic, mirrors) or definitions_mirror(mirrors)
     if mirror is None:
         return QueryFailed(f"the query's input topic {topic} was deleted and created again")
-    if mirror.phase.is_source_lost:
-        advice = restart_advice(query)
-    else:
-        advice = f"after the mirror's failover, run {restart_command(query, has_moved_offsets=True)}"
-    return QueryFailed(
-        f"the query was defined on the source cluster of mirror {mirror.mirror}, and its input topic {topic} is a copy",
-        advice,
+    return QueryFailed(  # `sql query describe` replaces this advice with the one that fits the mirror's end
+        copied_problem(mirror, topic),
+        f"after the mirror's failover, restart the query as the failover's preview says, or empty topic "
+        f"{query.sink.topic} with `logctl topic trim` and restart the query with --from earliest",
     )
 
 
@@ -152,14 +151,10 @@ class QueryCommitter:
         if mirror is None:
             self._mirror_check = Deadline(_MIRROR_CHECK_S)
         elif mirror.phase.is_failed_over:
-            raise QueryFailed(
-                f"mirror {mirror.mirror} has copied both the query's unread input and the results in topic "
-                f"{query.sink.topic}, so the query would compute the same input a second time",
-                skipping_advice(query),
-            )
+            raise QueryFailed(doubling_problem(query, mirror), skipping_advice(query))
         else:
             raise OperationFailed(
-                f"mirror {mirror.mirror} copies both the query's input and its result topic {query.sink.topic}",
+                waiting_problem(query, mirror),
                 "the query waits for the mirror's failover; to compute the results on this cluster instead, add "
                 f"--exclude {query.sink.topic} to `logctl mirror run` before the mirror copies any of them",
             )

@@ -9,8 +9,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.clusters.sql_service import SqlServiceProcess
+from support.command_runner import run_command
 from support.waiting import settles
 
 from logctl.wire.records import NewRecord
@@ -98,8 +99,11 @@ def test_the_old_query_does_not_compute_what_a_failback_has_copied(pair: Cluster
     target.produce("billed", results)  # as the standby's own query does
     pair.back.run_once("--exclude", "_logctl*")
     await_problem(source, "copies both the query's input and its result topic")
+    assert "waits for the failover of mirror" in health(source, 0, "sql")
     assert "must not continue where it is" in fail_over(source)
-    restart_as_advised(source, await_problem(source, "would compute the same input a second time"))
+    text = await_problem(source, "would compute the same input a second time")
+    assert "--from latest" in restart_preview(source)
+    restart_as_advised(source, text)
     sell(source, range(8, 10))
     await_billed(source, range(10))
 
@@ -130,3 +134,38 @@ def test_without_the_source_the_advice_computes_each_result_once(pair: ClusterPa
     sell(pair.target, range(5, 7))
     with SqlServiceProcess(tmp_path / "sql-target", pair.target.address):
         await_billed(pair.target, range(7))
+
+
+def health(side: MirrorSide, code: int, *checks: str) -> str:
+    done = side.logctl("cluster", "health", *checks, "-o", "json", code=code)
+    return " ".join(done.out.split())
+
+
+def test_a_lost_source_changes_the_advice_of_a_query_that_failed_earlier(pair: ClusterPair, tmp_path: Path) -> None:
+    target = pair.target
+    pair.run_once(*CARRIED)
+    with SqlServiceProcess(tmp_path / "sql-target", target.address):
+        await_problem(target, '"state": "failed"')
+        fail_over(target, "--source-lost")
+        for text in run_listing(target, "describe", "billed"), health(target, 1):
+            assert ("--from committed" in text, "logctl topic trim billed --to-latest" in text) == (False, True)
+        assert "logctl topic trim billed --to-latest" in restart_preview(target)
+
+
+def restart_preview(side: MirrorSide) -> str:
+    done = side.logctl("sql", "query", "restart", "billed", "--from", "committed", "--dry-run")
+    return " ".join((done.out + done.err).split())
+
+
+def test_queries_that_wait_for_the_failover_are_only_noted(pair: ClusterPair, tmp_path: Path) -> None:
+    source, target = pair
+    pair.run_once(*CARRIED)
+    assert "waits for the failover of mirror" in health(target, 0, "sql")
+    with (
+        MirrorProcess(tmp_path / "mirror", source.address, target.address, *CARRIED),
+        SqlServiceProcess(tmp_path / "sql-target", target.address),
+    ):
+        await_problem(target, '"state": "failed"')
+        settles(lambda: run_command("cluster", "health", "-b", target.address).code, 0, PATIENCE_S)
+        fail_over(target)
+        assert "--from committed" in health(target, 1, "sql")

@@ -64,7 +64,7 @@ class DeclaredNames:
             self.notices[f"{unknown}, because its definition cannot be read: {reason}"] = None
         sources = [relation]
         if self._writers_of(relation):
-            from logctl.services.sql.admin.queries.writer_checks import upstream_queries
+            from logctl.services.sql.admin.queries.recomputing import upstream_queries
 
             queries = upstream_queries(self._definitions.queries.values(), relation.topic)
             self.notices |= dict.fromkeys(self._writers.notices(relation, queries))

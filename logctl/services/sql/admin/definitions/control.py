@@ -9,12 +9,12 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target_flags import command_for
+from logctl.admin.contexts.target_flags import command_for, with_commands_for
 from logctl.admin.listings.wording import counted, join_names
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.services.mirror.model.local_copies import local_copies
+from logctl.services.mirror.model.local_copies import LocalCopies
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definitions import new_queries
 from logctl.services.sql.admin.definitions.new_queries import QueryStart
@@ -28,12 +28,19 @@ from logctl.services.sql.admin.definitions.plans import (
 )
 from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
 from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
+from logctl.services.sql.admin.queries.mirror_advice import MirroredQueries
 from logctl.services.sql.admin.queries.positions import committed_offsets, kept_sink_partitions
 from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement
-from logctl.services.sql.model.mirrored import definitions_mirror, origin_mirror
+from logctl.services.sql.model.mirrored import (
+    competing_mirror,
+    definitions_mirror,
+    doubling_problem,
+    origin_mirror,
+    skipping_advice,
+)
 
 
 class DropRelation(NamedTuple):
@@ -179,14 +186,15 @@ class RestartQuery(NamedTuple):
             hint = "name one continuous query by its id"
             raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
         refuse_author_without_rights(session.cluster, [old], session.deadline)
-        _refuse_mirrored_definition(session, old)
+        mirrored = MirroredQueries(session, [old])
+        _refuse_mirrored_definition(session, old, mirrored.mirrors)
         self._refuse_running(session, old)
         sink_topic = new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
         offsets = new_queries.start_offsets(session, old.inputs, topics, from_end=self.start == "latest")
         warnings = [_consequence(old, self.start)]
         if self.start == "committed":
-            offsets, lost = _after_commits(session, old, topics, offsets)
+            offsets, lost = _after_commits(session, old, topics, offsets, mirrored)
             warnings += lost
         sink_partitions, unknown = kept_sink_partitions(session.cluster, old, sink_topic, session.deadline)
         warnings += unknown
@@ -225,9 +233,9 @@ class RestartQuery(NamedTuple):
             )
 
 
-def _refuse_mirrored_definition(session: Session, query: QueryDefinition) -> None:
+def _refuse_mirrored_definition(session: Session, query: QueryDefinition, mirrors: Sequence[LocalCopies]) -> None:
     """Raise OperationFailed while a mirror writes this cluster's SQL definitions."""
-    if mirror := definitions_mirror(local_copies(session.cluster, [DEFINITIONS_TOPIC], session.deadline)):
+    if mirror := definitions_mirror(mirrors):
         failover = command_for(session.target, f"logctl mirror failover {mirror.mirror}")
         raise OperationFailed(
             f"query {query.id} cannot restart yet: mirror {mirror.mirror} still copies the SQL definitions to this "
@@ -259,10 +267,10 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     )
 
 
-def _has_moved_offsets(session: Session, query: QueryDefinition, topic: str) -> bool:
+def _has_moved_offsets(query: QueryDefinition, topic: str, mirrors: Sequence[LocalCopies], remedy: str | None) -> bool:
     """Return whether a failover has translated the query's offsets in this input. Raises OperationFailed for a mirror's
-    copy without such offsets."""
-    mirror = origin_mirror(query, topic, local_copies(session.cluster, [topic], session.deadline))
+    copy without such offsets. `remedy`: the advice if the mirror's source was lost."""
+    mirror = origin_mirror(query, topic, mirrors)
     if mirror is None:
         return False
     if not mirror.phase.is_failed_over:
@@ -274,24 +282,37 @@ def _has_moved_offsets(session: Session, query: QueryDefinition, topic: str) -> 
         raise OperationFailed(
             f"query {query.id} has no committed offsets in topic {topic}: the failover of mirror {mirror.mirror} has "
             f"not moved group {query.group_id}",
-            "restart the query with --from latest if it had read all records on the source cluster, or with --from "
+            remedy
+            or "restart the query with --from latest if it had read all records on the source cluster, or with --from "
             "earliest if it had read none",
         )
     return True
 
 
 def _after_commits(
-    session: Session, query: QueryDefinition, topics: dict[str, Topic], firsts: dict[str, tuple[int, ...]]
+    session: Session,
+    query: QueryDefinition,
+    topics: dict[str, Topic],
+    firsts: dict[str, tuple[int, ...]],
+    mirrored: MirroredQueries,
 ) -> tuple[dict[str, tuple[int, ...]], list[str]]:
-    """The offsets behind the last committed step, and a warning for each topic that no longer has them."""
+    """Return the offsets behind the last committed step, and warnings if results will be missing or doubled."""
     whole = new_queries.table_topics(query.inputs, is_skipping=True)
     committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
+    copied, remedy = mirrored.copied(query), None
+    if copied and copied.mirror.phase.is_source_lost:
+        remedy = with_commands_for(session.target, copied.advice)
+        warnings.append(f"--from committed can repeat or miss results in {label(query.sink)}, because {remedy}")
+    elif not copied and (mirror := competing_mirror(query, committed, mirrored.mirrors)) and not mirror.is_unfinished:
+        advice = with_commands_for(session.target, skipping_advice(query))
+        warnings.append(f"{doubling_problem(query, mirror)}; instead, {advice}")
     for name in (name for name in topics if name not in whole):
-        if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(session, query, name):
+        if query.topic_ids.get(name) != ids.get(name) and not _has_moved_offsets(query, name, mirrored.mirrors, remedy):
             warnings.append(
                 f"topic {name} was deleted and created again, so the SQL query reads it from its beginning; if the "
-                f"topic was restored from a backup, {label(query.sink)} gets the earlier results a second time"
+                f"topic was restored from a backup or copied by a mirror, {label(query.sink)} gets the earlier results "
+                "a second time"
             )
             continue
         wanted = [committed.get((name, n), query.start_offset(name, n)) for n in range(len(firsts[name]))]

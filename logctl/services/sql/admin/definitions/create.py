@@ -53,8 +53,8 @@ from logctl.services.sql.admin.definitions.topic_settings import (
     topic_settings,
 )
 from logctl.services.sql.admin.queries.reads import UNASSIGNED, query_conditions
+from logctl.services.sql.admin.queries.recomputing import upstream_queries
 from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights
-from logctl.services.sql.admin.queries.writer_checks import upstream_queries
 from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation

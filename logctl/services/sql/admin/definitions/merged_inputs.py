@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.admin.definitions.rules import label
-from logctl.services.sql.admin.queries.writer_checks import upstream_queries
+from logctl.services.sql.admin.queries.recomputing import upstream_queries
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions, plan_of
 from logctl.services.sql.model.ksql.rules import QUERY_VERSION

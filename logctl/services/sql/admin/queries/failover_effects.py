@@ -18,9 +18,9 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.local_copies import local_copies
 from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.mirror_advice import INEXACT_AFTER_LOSS, advice_after_loss
 from logctl.services.sql.admin.queries.positions import query_positions
-from logctl.services.sql.admin.queries.recomputing import RECOMPUTING_COSTS, recomputing_steps
-from logctl.services.sql.admin.queries.writer_checks import upstream_queries
+from logctl.services.sql.admin.queries.recomputing import writers_first
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.mirrored import competing_mirror, restart_command, skipping_advice
 from logctl.wire.primitives import uuid_text
@@ -60,11 +60,9 @@ def _query_consequences(
 def _queries(session: Session, cluster: Cluster) -> list[QueryDefinition]:
     """Return the queries, each after the writers of its inputs."""
     try:
-        queries = read_definitions(cluster, session.deadline).queries.values()
+        return writers_first(read_definitions(cluster, session.deadline).queries.values())
     except AccessDenied:  # also the answer of a cluster without SQL
         return []
-    ordered = {entry.id: entry for query in queries for entry in upstream_queries(queries, query.sink.topic)}
-    return list(ordered.values())
 
 
 def _runnable(session: Session, queries: Sequence[QueryDefinition]) -> list[QueryDefinition]:
@@ -110,12 +108,7 @@ def _of_carried(
         effect = f"the mirror does not copy {join_names(missing, 10)}, which the queries read or write"
         yield _warning("sql-topics-left-out", lacking, effect, "first run the mirror with these topics too")
     if is_source_lost:
-        effect = "inputs, results and offsets were copied up to different points, so no query can continue exactly"
-        advice = (
-            f"to replace the results, run on the target after the failover: "
-            f"{', '.join(recomputing_steps(queries, all_queries))}. {RECOMPUTING_COSTS}"
-        )
-        yield _warning("sql-inconsistent-results", queries, effect, advice)
+        yield _warning("sql-inconsistent-results", queries, INEXACT_AFTER_LOSS, advice_after_loss(queries, all_queries))
         return
     commands = [restart_command(query, has_moved_offsets=is_followed(definition, query.group_id)) for query in queries]
     effect = "the definitions are copied, but no query runs on the target until it is restarted"

@@ -43,7 +43,8 @@ _FLINK_STATES: Final = {"RUNNING": "running", "RESTARTING": "waiting", "FAILING"
 
 
 class QueryCondition(NamedTuple):
-    """`status`: the service's last report, which may be old."""
+    """`status`: the service's last report, which may be old. `awaited_mirror`: the query cannot run until this
+    mirror has failed over."""
 
     state: str
     problem: str | None = None
@@ -52,6 +53,7 @@ class QueryCondition(NamedTuple):
     status: QueryStatus | None = None
     is_watermark_ahead: bool = False
     has_expired_results: bool = False
+    awaited_mirror: str | None = None
 
 
 def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> dict[str, QueryCondition]:
@@ -79,7 +81,40 @@ def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> di
         except LogctlError as error:
             conditions |= {query.id: _unknown(error) for query in of_flink}
         conditions |= _lost_topic_conditions(cluster, of_flink, conditions, deadline)
-    return conditions
+    return conditions | _mirror_conditions(session, queries, conditions)
+
+
+def _mirror_conditions(
+    session: Session, queries: Sequence[QueryDefinition], conditions: Mapping[str, QueryCondition]
+) -> dict[str, QueryCondition]:
+    """Return new conditions for the queries that do not run because of a mirror. If the mirrors' state cannot be read,
+    the service's advice stays."""
+    idle = [query for query in queries if conditions[query.id].state in ("failed", "paused", "waiting", UNASSIGNED)]
+    if not idle:
+        return {}
+    from logctl.services.sql.admin.queries.mirror_advice import MirroredQueries
+    from logctl.services.sql.model.mirrored import waiting_problem
+
+    found = {}
+    try:
+        mirrored = MirroredQueries(session, idle)
+        for query in idle:
+            condition = conditions[query.id]
+            if condition.state != "waiting" and (copied := mirrored.copied(query)):
+                awaited = copied.mirror.mirror if copied.mirror.is_unfinished else None
+                advice = copied.advice
+                if condition.state == UNASSIGNED and query.engine == "logctl" and not awaited:
+                    advice = f"{START_SERVICE}; {advice}"
+                found[query.id] = condition._replace(problem=copied.problem, advice=advice, awaited_mirror=awaited)
+            elif (mirror := mirrored.running_competitor(query)) and (
+                condition.state == UNASSIGNED or condition.problem == waiting_problem(query, mirror)
+            ):
+                found[query.id] = condition._replace(awaited_mirror=mirror.mirror)
+    except Cancelled:
+        raise
+    except LogctlError:
+        return {}
+    return found
 
 
 def expiry_conditions(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from logctl.services.sql.model.definitions import QueryDefinition
@@ -12,6 +12,29 @@ RECOMPUTING_COSTS: Final = (
     "destinations first; a mirror's target keeps the old results too, until you trim it. The trim also deletes rows "
     "of other producers, and results whose input has expired"
 )
+
+
+def upstream_queries(queries: Iterable[QueryDefinition], topic: str) -> list[QueryDefinition]:
+    """Return the queries whose results reach the topic, each after its own writers."""
+    writers: dict[str, list[QueryDefinition]] = {}
+    for query in queries:
+        writers.setdefault(query.sink.topic, []).append(query)
+    ordered: list[QueryDefinition] = []
+
+    def visit(written: str) -> None:
+        for query in writers.pop(written, ()):
+            for input_topic in query.input_topics:
+                visit(input_topic)
+            ordered.append(query)
+
+    visit(topic)
+    return ordered
+
+
+def writers_first(queries: Collection[QueryDefinition]) -> list[QueryDefinition]:
+    """Return the queries, each after the writers of its inputs."""
+    ordered = {entry.id: entry for query in queries for entry in upstream_queries(queries, query.sink.topic)}
+    return list(ordered.values())
 
 
 def recomputing_steps(failed: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> Iterator[str]:

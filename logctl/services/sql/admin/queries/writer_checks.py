@@ -6,7 +6,7 @@ each query's end offsets are taken after its own writers have reached theirs.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.listings.wording import counted
@@ -29,23 +29,6 @@ CATCH_UP_S: Final = 3.0
 """For all writers of one statement together."""
 _CHECKPOINT_S: Final = 2.0
 _ADVANCING: Final = ("running", "starting")
-
-
-def upstream_queries(queries: Iterable[QueryDefinition], topic: str) -> list[QueryDefinition]:
-    """Return the queries whose results reach the topic, each after its own writers."""
-    writers: dict[str, list[QueryDefinition]] = {}
-    for query in queries:
-        writers.setdefault(query.sink.topic, []).append(query)
-    ordered: list[QueryDefinition] = []
-
-    def visit(written: str) -> None:
-        for query in writers.pop(written, ()):
-            for input_topic in query.input_topics:
-                visit(input_topic)
-            ordered.append(query)
-
-    visit(topic)
-    return ordered
 
 
 class _WriterProblem(NamedTuple):

@@ -1,0 +1,92 @@
+"""What a query needs whose topics a mirror has copied, as of now. sql/model/mirrored.py has the rules.
+
+The advice depends on how the mirror ends. It is therefore made when it is shown, and not when the query fails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.services.mirror.model.local_copies import LocalCopies, local_copies
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.recomputing import RECOMPUTING_COSTS, recomputing_steps, writers_first
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.mirrored import (
+    competing_mirror,
+    copied_problem,
+    definitions_mirror,
+    origin_mirror,
+    restart_command,
+)
+from logctl.wire.primitives import uuid_text
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+INEXACT_AFTER_LOSS: Final = (
+    "inputs, results and offsets were copied up to different points, so no query can continue exactly"
+)
+
+
+class CopiedQuery(NamedTuple):
+    """A query that was defined on a mirror's source cluster, and cannot run here until it is restarted."""
+
+    mirror: LocalCopies
+    problem: str
+    advice: str
+
+
+def advice_after_loss(copied: Sequence[QueryDefinition], queries: Sequence[QueryDefinition]) -> str:
+    """Return the remedy for the `copied` queries of a lost source. `queries`: all queries of the cluster."""
+    steps = ", ".join(recomputing_steps(copied, queries))
+    return f"to replace the results, run on the target after the failover: {steps}. {RECOMPUTING_COSTS}"
+
+
+class MirroredQueries:
+    """The mirrors that have copied the topics of some queries, or the definitions, to the session's cluster."""
+
+    def __init__(self, session: Session, queries: Collection[QueryDefinition]) -> None:
+        self._session = session
+        topics = {DEFINITIONS_TOPIC, *(topic for query in queries for _, topic in query.topic_rights)}
+        self.mirrors = local_copies(session.cluster, topics, session.deadline)
+        self._losses: dict[str, str] = {}
+
+    def copied(self, query: QueryDefinition) -> CopiedQuery | None:
+        """Return the problem and the remedy of a query of a mirror's source; None for a query of this cluster."""
+        for topic in query.input_topics:
+            mirror = origin_mirror(query, topic, self.mirrors)
+            if mirror is None and self._has_other_id(query, topic):
+                mirror = definitions_mirror(self.mirrors)
+            if mirror is not None:
+                return CopiedQuery(mirror, copied_problem(mirror, topic), self._advice(query, mirror))
+        return None
+
+    def running_competitor(self, query: QueryDefinition) -> LocalCopies | None:
+        """Return the mirror that still copies both the query's input and its results."""
+        return competing_mirror(query, {}, [mirror for mirror in self.mirrors if mirror.is_unfinished])
+
+    def _has_other_id(self, query: QueryDefinition, topic: str) -> bool:
+        present = self._session.cluster.topic_ids.get(topic)
+        return present is not None and query.topic_ids.get(topic) not in (None, uuid_text(present))
+
+    def _advice(self, query: QueryDefinition, mirror: LocalCopies) -> str:
+        if mirror.is_unfinished:
+            return f"the query waits for the failover of mirror {mirror.mirror}, whose preview names the restart"
+        if not mirror.phase.is_source_lost:
+            return f"run {restart_command(query, has_moved_offsets=True)}"
+        if mirror.mirror not in self._losses:
+            self._losses[mirror.mirror] = self._loss_advice(mirror.mirror)
+        return self._losses[mirror.mirror]
+
+    def _loss_advice(self, name: str) -> str:
+        """Return one remedy for all queries of the lost source, as the failover's preview does."""
+        queries = writers_first(read_definitions(self._session.cluster, self._session.deadline).queries.values())
+        mirrors = MirroredQueries(self._session, queries).mirrors
+
+        def is_copied(query: QueryDefinition) -> bool:
+            origins = (origin_mirror(query, topic, mirrors) for topic in query.input_topics)
+            return any(origin and origin.mirror == name for origin in origins)
+
+        copied = list(filter(is_copied, queries))
+        return f"the source cluster was lost: {INEXACT_AFTER_LOSS}; {advice_after_loss(copied, queries)}"
