@@ -192,16 +192,19 @@ class Copier:
     def progress(self) -> CopierProgress:
         partitions = {}
         for source, part in self._parts.items():
-            is_current = part.is_reading and part.read_offset != UNKNOWN_OFFSET
-            seen_ms = max(part.source_seen_ms, self._polled_ms) if is_current else part.source_seen_ms
             position = part.position if part.is_stored else None
             has_fault = part.stop is not None or self._reader.is_failing(source) or part in self._write_problems
             is_copying = part.is_reading and not has_fault
             partitions[source] = CopiedProgress(
-                position, part.source_end, seen_ms, part.oldest_timestamp_ms, part.stop, is_copying
+                position, part.source_end, self._seen_ms(part), part.oldest_timestamp_ms, part.stop, is_copying
             )
         target_away = self._target_problem or next(iter(self._write_problems.copy().values()), None)
         return CopierProgress(partitions, self._records, self._size_bytes, self._source_problem, target_away)
+
+    def _seen_ms(self, part: CopiedPartition) -> int:
+        """Return when the source last confirmed the partition's end. A poll confirms it for idle partitions too."""
+        is_current = part.is_reading and part.read_offset != UNKNOWN_OFFSET
+        return max(part.source_seen_ms, self._polled_ms) if is_current else part.source_seen_ms
 
     @contextmanager
     def _halting(self) -> Iterator[None]:
@@ -219,7 +222,7 @@ class Copier:
         self._reader.close()
         self._writer.reset()
         for part in self._parts.values():
-            part.is_reading = False
+            part.source_seen_ms, part.is_reading = self._seen_ms(part), False
             part.queue.clear()
         self._begin()
 
@@ -281,6 +284,7 @@ class Copier:
         self._reader.drop([part.source for part in parts if part.is_reading])
         for part in parts:
             self._writer.drop(part)
+            part.source_seen_ms = self._seen_ms(part)
             part.forget_read()
 
     # -- the target's responses --------------------------------------------------------------------------------------
@@ -480,6 +484,10 @@ class Copier:
         for part in passed:
             part.clear_stop(StopOrigin.CHECK)
             part.is_reading = True
+        for part in (part for part, stop in stops.items() if stop is None):
+            stored = self._log.position(part.source)
+            if part.is_stored and stored is not None and stored.target_topic_id != part.position.target_topic_id:
+                self._change(part)  # the target topic is new, and an empty partition may never get a batch
         if passed:
             self._reader.assign({part.source: (part.topic, part.position) for part in passed})
         self._unchecked = {part for part in parts if part not in stops}
