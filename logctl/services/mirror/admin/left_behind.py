@@ -13,6 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.wording import join_names
 from logctl.client.deadline import now_ms
 from logctl.client.names import JOURNAL_TOPIC, STATE_TOPIC, or_near
+from logctl.client.service_records import customary_format
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import matches
 from logctl.common.system import shell_words
@@ -32,7 +33,7 @@ from logctl.services.mirror.model.account import (
 from logctl.services.mirror.model.account_records import account_entries, left_entries, left_items, stored_account
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.service_selection import is_local_state
+from logctl.services.mirror.model.service_selection import is_local_state, is_mirror_signal
 
 _EXCLUDE: Final = {AccountKind.TOPIC: "--exclude", AccountKind.GROUP: "--exclude-group"}
 _MAX_NAMES: Final = 30
@@ -64,6 +65,8 @@ def chosen_items(account: SourceAccount, labels: Iterable[str]) -> set[ItemKey]:
     value that names no item to leave."""
     items = {item.key: item for item in account.items if item.kind in _EXCLUDE}
     candidates = [item for item in items.values() if _can_be_left(item)]
+    internal = (item.name for item in items.values() if item.reason is AccountReason.INTERNAL)
+    signals = [name for name in internal if is_mirror_signal(customary_format(name))]
     chosen: set[ItemKey] = set()
     for kind, name in parse_leave(labels):
         if (named := items.get((kind, name))) is not None:
@@ -74,7 +77,9 @@ def chosen_items(account: SourceAccount, labels: Iterable[str]) -> set[ItemKey]:
         is_journal = kind is AccountKind.TOPIC and any(
             matches(topic, (name,)) for topic in (JOURNAL_TOPIC, STATE_TOPIC)
         )
-        if not keys and not (is_journal and name.startswith("_")):
+        # Earlier releases required it for heartbeats and checkpoints too.
+        is_signal = kind is AccountKind.TOPIC and any(matches(topic, (name,)) for topic in signals)
+        if not keys and not is_signal and not (is_journal and name.startswith("_")):
             outstanding = (item for item in items.values() if item.kind is kind and item.is_outstanding)
             named = named or next((item for item in outstanding if matches(item.name, (name,))), None)
             raise _nothing_to_leave(kind, name, named, [item.name for item in candidates if item.kind is kind])

@@ -25,7 +25,12 @@ from logctl.services.mirror.model.names import mirror_maker_topics
 from logctl.services.mirror.model.other_mirrors import copies_of_same_source
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.selection import is_requested, skip_reason
-from logctl.services.mirror.model.service_selection import holds_schemas, withheld_reason, withheld_topics
+from logctl.services.mirror.model.service_selection import (
+    holds_schemas,
+    is_mirror_signal,
+    withheld_reason,
+    withheld_topics,
+)
 from logctl.services.mirror.model.source_inventory import read_inventory
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.services.mirror.model.topic_records import stored_topics
@@ -111,11 +116,12 @@ def _skipped(
         for name in mirror.copies
     }
     written = {name for mirror in opposite for name in mirror_maker_topics(mirror.definition.source_alias)}
+    signals = {name for name, found in withheld.items() if found.is_certain and is_mirror_signal(found.format)}
     skipped = {}
     for name in (name for name in topics if is_requested(definition, name)):
         if (mirror := copied_by.get(name)) is not None:
             skipped[name] = AccountReason.LOOP if mirror.failed_over_ms is None else AccountReason.PREFIXED_COPY, ""
-        elif name in written and (name in withheld or skip_reason(definition, name)):
+        elif name in signals or (name in written and (name in withheld or skip_reason(definition, name))):
             skipped[name] = AccountReason.INTERNAL, ""
         elif name in withheld:
             skipped[name] = AccountReason.SERVICE_TOPIC, withheld_reason(withheld[name])

@@ -11,7 +11,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.client.service_records import customary_format
+from logctl.client.service_records import CHECKPOINTS_ROLE, HEARTBEATS_ROLE, ServiceFormat, customary_format
 from logctl.client.service_topics import RecognisedTopic, recognise_topics
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -25,6 +25,11 @@ def is_local_state(topic: str) -> bool:
     """Return whether the name is reserved for state that is valid on one cluster only."""
     customary = customary_format(topic)
     return customary is not None and customary.role in _LOCAL_ROLES
+
+
+def is_mirror_signal(content: ServiceFormat | None) -> bool:
+    """Return whether the format is that of heartbeats or checkpoints, which describe a mirror to one cluster."""
+    return content is not None and content.role in (HEARTBEATS_ROLE, CHECKPOINTS_ROLE)
 
 
 def stored_names(control: MirrorControl) -> Collection[str]:
