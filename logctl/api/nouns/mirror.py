@@ -61,7 +61,7 @@ class MirrorCommands(Commands):
         Returns the rows of `logctl mirror account`.
 
         Args:
-            mirror: The name of the mirror. Default: the cluster's only mirror.
+            mirror: The name of the mirror. Default: the only mirror, or the only one that has not failed over.
             from_: The source cluster: a context name, or HOST:PORT,... Default: the source given to `logctl mirror
                 run`.
             kind: Show only items of this kind.
@@ -83,7 +83,7 @@ class MirrorCommands(Commands):
         Returns the rows of `logctl mirror groups`.
 
         Args:
-            mirror: The name of the mirror. Default: the cluster's only mirror.
+            mirror: The name of the mirror. Default: the only mirror, or the only one that has not failed over.
             from_: The source cluster: a context name, or HOST:PORT,... Default: the source given to `logctl mirror
                 run`.
             group: Show only groups that match this shell pattern.
@@ -103,7 +103,7 @@ class MirrorCommands(Commands):
 
         Args:
             offsets: The source cluster's offsets to translate into target cluster offsets.
-            mirror: The name of the mirror. Default: the cluster's only mirror.
+            mirror: The name of the mirror. Default: the only mirror, or the only one that has not failed over.
         """
         return self._read("mirror translate", locals())
 
@@ -121,7 +121,7 @@ class MirrorCommands(Commands):
         Returns the rows of `logctl mirror verify`.
 
         Args:
-            mirror: The name of the mirror. Default: the cluster's only mirror.
+            mirror: The name of the mirror. Default: the only mirror, or the only one that has not failed over.
             from_: The source cluster: a context name, or HOST:PORT,... Default: the source given to `logctl mirror
                 run`.
             topic: Select only source topics that match this shell pattern.
@@ -144,7 +144,7 @@ class MirrorCommands(Commands):
         Returns the plan of `logctl mirror failover`; its `apply()` makes the change.
 
         Args:
-            mirror: The name of the mirror. Default: the cluster's only mirror.
+            mirror: The name of the mirror. Default: the only mirror, or the only one that has not failed over.
             from_: The source cluster: a context name, or HOST:PORT,... Default: the source given to `logctl mirror
                 run`.
             source_lost: Fail over without the source cluster, and give up the records that have not been copied.
@@ -169,7 +169,7 @@ class MirrorCommands(Commands):
 
         Args:
             topics: Source topics to resume mirroring, with optional partitions, such as orders:0,3.
-            mirror: The name of the mirror. Default: the cluster's only mirror.
+            mirror: The name of the mirror. Default: the only mirror, or the only one that has not failed over.
             follow: Give the copies the source's value of this setting, and let it follow the source.
             keep: Refuse the source's waiting change of this setting, and keep the copies' value for good.
         """

@@ -24,10 +24,9 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
     from logctl.admin.contexts.session import Session
 
-_Mirror = Annotated[str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "MIRROR")]
-_MirrorOption = Annotated[
-    str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "MIRROR", option="--mirror")
-]
+_WHICH_MIRROR = "The name of the mirror. Default: the only mirror, or the only one that has not failed over."
+_Mirror = Annotated[str | None, Argument(_WHICH_MIRROR, "MIRROR")]
+_MirrorOption = Annotated[str | None, Argument(_WHICH_MIRROR, "MIRROR", option="--mirror")]
 _Source = Annotated[
     str | None,
     Argument(

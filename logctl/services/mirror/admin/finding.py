@@ -13,7 +13,7 @@ from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, Unreachable, UsageError
-from logctl.services.mirror.model.control import MirrorControl, read_control
+from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import check_mirror_name, mirror_names
 from logctl.services.mirror.model.state_topics import check_state_topics
@@ -52,7 +52,8 @@ def read_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
 
 
 def mirror_name(session: Session, name: str | None) -> str:
-    """The name of an existing mirror; without `name`, that of the only mirror. Raises UsageError, OperationFailed."""
+    """Return the name of an existing mirror; without `name`, that of the only mirror, or of the only one that has not
+    failed over. Raises UsageError and OperationFailed."""
     if name is not None:
         check_mirror_name(name)
     names = names_of_mirrors(session.cluster, session.deadline)
@@ -62,18 +63,36 @@ def mirror_name(session: Session, name: str | None) -> str:
             "a mirror stores its state on its target cluster: name that cluster with --to",
         )
     if name is None and len(names) > 1:
-        raise UsageError(
-            f"no mirror was named, and this cluster is the target of several mirrors: {join_names(names, 10)}",
-            "name one mirror",
-        )
+        return _only_unfinished(session, names)
     if name is not None and name not in names:
         hint = f"choose one of these mirrors: {join_names(names, 10)}"
         raise NotFound(f"mirror {name} does not exist on this cluster", hint)
     return name or names[0]
 
 
+def _only_unfinished(session: Session, names: list[str]) -> str:
+    """Return the only mirror whose failover is not complete. An interrupted failover counts, so that repeating its
+    command never fails another mirror over."""
+    unfinished = [name for name in names if not _has_failed_over(session, name)]
+    if len(unfinished) != 1:
+        hint = "name one mirror"
+        if 0 < len(unfinished) < len(names):
+            hint += f"; these have not failed over: {join_names(unfinished, 10)}"
+        message = f"no mirror was named, and this cluster is the target of several mirrors: {join_names(names, 10)}"
+        raise UsageError(message, hint)
+    session.front_end.note(f"using mirror {unfinished[0]}, the only one that has not failed over")
+    return unfinished[0]
+
+
+def _has_failed_over(session: Session, name: str) -> bool:
+    try:
+        return COMPLETE_KEY in read_control(session.cluster, name, session.deadline).records
+    except AccessDenied:
+        return False
+
+
 def find_mirror(session: Session, name: str | None) -> FoundMirror:
-    """The named mirror of the session's cluster, or its only mirror. Raises UsageError and OperationFailed."""
+    """Return the mirror that `mirror_name` chooses. Raises UsageError and OperationFailed."""
     return read_mirror(session.cluster, mirror_name(session, name), session.deadline)
 
 
