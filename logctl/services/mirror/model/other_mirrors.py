@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from contextlib import suppress
 
@@ -55,6 +56,26 @@ def copies_of_same_source(
                     if record.carried is not None and partition[0] in copied and is_followed(other, group)
                 }
     return topics, offsets
+
+
+def earlier_mirrors(target: Cluster, control: MirrorControl, deadline: Deadline) -> dict[str, list[str]]:
+    """Return, by source topic, the mirrors that made the same copy before this mirror, newest first."""
+    own = {topic: (record.source_id, record.target_id) for topic, record in stored_topics(control).items()}
+    copies = []
+    for other, earlier in _other_mirrors(target, control.definition, deadline) if control.definition else ():
+        with suppress(UnreadableControl):
+            ended_ms = earlier.phase.failed_over_ms
+            if ended_ms is not None and ended_ms < (control.phase.failed_over_ms or math.inf):
+                stored = stored_topics(earlier).items()
+                copies += [
+                    (ended_ms, other.name, topic)
+                    for topic, record in stored
+                    if own.get(topic) == (record.source_id, record.target_id)
+                ]
+    names: dict[str, list[str]] = {}
+    for _, name, topic in sorted(copies, reverse=True):
+        names.setdefault(topic, []).append(name)
+    return names
 
 
 def _other_mirrors(

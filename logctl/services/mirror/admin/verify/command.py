@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.wording import counted, join_names
 from logctl.client.deadline import Deadline
@@ -38,6 +39,7 @@ from logctl.services.mirror.admin.verify.waiting import is_copying, wait_for_mir
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.group_rules import original_topic
+from logctl.services.mirror.model.other_mirrors import earlier_mirrors
 
 if TYPE_CHECKING:
     from logctl.services.mirror.admin.record_schemas import SchemaIdCheck
@@ -68,7 +70,7 @@ def verify_mirror(
     verdict = whole_verdict(verified.judged, (total["verdict"] for total in totals))
     is_blind = any(map(not_compared, totals)) and not any(total["equal"] for total in totals)
     verdict = worst([verdict, "unknown" if verified.failures else "incomplete" if is_blind else "equal"])
-    for line in _notes(mirror, verified, totals, verdict, patterns):
+    for line in (*_notes(mirror, verified, totals, verdict, patterns), *_earlier_notes(session, mirror, totals)):
         session.front_end.note(line)
     for effect in effects:
         session.front_end.warn(effect.sentence)
@@ -242,3 +244,15 @@ def _notes(
     yield from account_lines(verified.account, f"`logctl mirror account {mirror.name}`")
     scope = f", only --topic {join_names(patterns)}" if patterns else ""
     yield f"mirror {mirror.name}{scope}: {verdict}; {'; '.join(parts)}"
+
+
+def _earlier_notes(session: Session, mirror: FoundMirror, totals: Sequence[VerifiedCopy]) -> Iterator[str]:
+    """Yield a note for each earlier mirror that can compare records which are older than this mirror's maps."""
+    older = [total["topic"] for total in totals if total["unmapped"]]
+    earlier = earlier_mirrors(session.cluster, mirror.control, session.deadline) if older else {}
+    topics: dict[str, list[str]] = {}
+    for topic in filter(earlier.__contains__, older):
+        topics.setdefault(earlier[topic][0], []).append(topic)
+    for name, copied in topics.items():
+        command = command_for(session.target, f"logctl mirror verify {name}")
+        yield f"mirror {name} has copied older records of {join_names(copied, 5)}: compare them with `{command}`"
