@@ -14,6 +14,7 @@ from typing import Any, Final
 from logctl.admin.changes.consequence import Consequence, unknown, warning
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import join_names
 from logctl.client.routing import Cluster
 from logctl.client.service_records import customary_format
@@ -26,6 +27,7 @@ from logctl.services.mirror.model.state_reader import NewestValues
 from logctl.services.registry.plugin import REGISTRY
 
 _KEY_PREFIX: Final = b"connector-"
+_STATE_PREFIX: Final = b"target-state-"
 _NAMED_CONNECTORS: Final = 100
 
 ConnectorSettings = Mapping[str, Any]
@@ -46,26 +48,56 @@ def connector_consequences(
         roles = {name: entry.format.role for name, entry in recognised.items() if entry.format and entry.is_certain}
         offset_topics = sorted(name for name, role in roles.items() if role == "offset" and name not in copied)
         for topic in sorted(name for name, role in roles.items() if role == "config"):
-            connectors = _connectors(session, cluster, topic)
+            connectors, halted = _connectors(session, cluster, topic)
             if topic in copied and not definition.has_prefix:
                 yield from carried_consequences(connectors, definition, offset_topics, _registry_urls(session))
+                yield from _start_consequences(session, connectors, halted, is_source_lost=source is None)
             else:
                 yield from left_consequences(connectors, [topic, *offset_topics], copied)
     except (AccessDenied, OperationFailed, DeadlineExceeded) as error:
         yield unknown(f"cannot check whether connectors use the mirrored topics: {error.message}")
 
 
-def _connectors(session: Session, cluster: Cluster, topic: str) -> dict[str, ConnectorSettings]:
+def _connectors(session: Session, cluster: Cluster, topic: str) -> tuple[dict[str, ConnectorSettings], set[str]]:
+    """Return the connectors' settings, and the names of the paused and the stopped connectors."""
     stored = NewestValues(cluster, topic)
     stored.catch_up(session.deadline, 1.0)
     connectors: dict[str, ConnectorSettings] = {}
+    halted = set()
     for key, value in sorted(stored.values.items()):
-        if key.startswith(_KEY_PREFIX):
+        if key.startswith((_KEY_PREFIX, _STATE_PREFIX)):
             with suppress(ValueError, TypeError, KeyError, AttributeError, RecursionError):
                 document = json.loads(value)
-                settings = document.get("payload", document)["properties"]
-                connectors[key.removeprefix(_KEY_PREFIX).decode()] = dict(settings)
-    return connectors
+                payload = document.get("payload", document)
+                if key.startswith(_KEY_PREFIX):
+                    connectors[key.removeprefix(_KEY_PREFIX).decode()] = dict(payload["properties"])
+                elif payload["state"] != "STARTED":  # a stopped connector has PAUSED in this field
+                    halted.add(key.removeprefix(_STATE_PREFIX).decode())
+    return connectors, halted
+
+
+def _start_consequences(
+    session: Session, connectors: Mapping[str, ConnectorSettings], halted: Collection[str], *, is_source_lost: bool
+) -> Iterator[Consequence]:
+    """Yield which connectors start by themselves, and which source connectors may have stale offsets."""
+    if running := [name for name in connectors if name not in halted]:
+        effect = "copied as running, so the target's first worker starts the tasks, with the source's settings"
+        advice = "change the settings as soon as that worker runs"
+        yield _warning("connectors-start-with-worker", running, effect, advice)
+    for name in (name for name, settings in connectors.items() if is_source_lost and not _is_sink(settings)):
+        commands = ", ".join(
+            f"`{command_for(session.target, shell_words.join(['logctl', 'connector', verb, name]))}`"
+            for verb in ("stop", "reset-offsets", "resume")
+        )
+        effect = (
+            "the copied offsets may be stale, so the connector can fail, repeat records, or miss the changes that "
+            "were not copied"
+        )
+        advice = (
+            f"for a new snapshot, run once the target's worker runs: {commands}; the connector then writes all its "
+            "records again, but none for a row that was deleted meanwhile"
+        )
+        yield _warning("connector-offsets-stale", [name], effect, advice)
 
 
 def _registry_urls(session: Session) -> list[str]:
@@ -146,7 +178,7 @@ def carried_consequences(
             url = ",".join(registry_urls) or "URL"
             command = shell_words.join(["logctl", "connector", "set", name, *(f"{key}={url}" for key in registries)])
             effect = f"the copy keeps the source's schema registry in {join_names(registries, 10)}"
-            advice = f"to use the target's registry, run `{command}` on the target before the connector resumes"
+            advice = f"to use the target's registry, run `{command}` on the target once its worker runs"
             yield _warning("connector-keeps-registry", [name], effect, advice)
         if brokers := [key for key in settings if key.endswith("bootstrap.servers")]:
             effect = f"the copy keeps the brokers' addresses in {join_names(brokers, 10)}"

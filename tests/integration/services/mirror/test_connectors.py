@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 from support.clusters.mirrors import cluster_pair
@@ -42,4 +43,12 @@ def test_each_connector_is_carried_over_or_named(tmp_path: Path) -> None:
         )
         text = preview("--topic", "connect-configs", "--topic", "connect-offsets")
         assert f"`logctl connector set feed {REGISTRY}=URL`" in text
-        assert not any(words in text for words in ("secret", "first add", "is not mirrored"))
+        assert not any(words in text for words in ("secret", "first add", "is not mirrored", "reset-offsets"))
+
+        pair.source.produce("connect-configs", [NewRecord(b"target-state-unrelated", b'{"state":"PAUSED"}')])
+        pair.run_once("--topic", "orders", "--topic", "connect-configs", "--topic", "connect-offsets")
+        done = pair.target.logctl("mirror", "failover", "--source-lost", "--dry-run")
+        text = " ".join(done.out.split())
+        assert "connectors feed, store: copied as running" in text
+        assert re.findall(r"`logctl connector ([\w-]+) feed -b", text) == ["stop", "reset-offsets", "resume"]
+        assert ("reset-offsets store" in text, "before the connector resumes" in text) == (False, False)
