@@ -117,7 +117,7 @@ def without_nulls(stored: Mapping[str, object]) -> dict[str, str]:
 
 def root_cause(trace: str) -> str:
     """The innermost exception of a Java stack trace in one line, without its package. If that has no message, the
-    exception around it comes first."""
+    exception around it comes first. A long message loses its middle, because the reason often stands at the end."""
     causes: list[str] = []
     is_message = False
     for line in trace.strip().splitlines():
@@ -129,7 +129,8 @@ def root_cause(trace: str) -> str:
     if len(causes) > 1 and ": " not in causes[-1] and ": " in causes[-2]:
         causes[-1] = f"{causes[-2]} ({causes[-1]})"
     cause = " ".join(causes[-1].split()) if causes else ""
-    return cause if len(cause) <= _CAUSE_CHARS_MAX else f"{cause[: _CAUSE_CHARS_MAX - 3]}..."
+    kept = (_CAUSE_CHARS_MAX - len(" ... ")) // 2
+    return cause if len(cause) <= _CAUSE_CHARS_MAX else f"{cause[:kept]} ... {cause[-kept:]}"
 
 
 def connector_names(api: ConnectApi) -> list[str]:

@@ -32,6 +32,13 @@ def test_the_root_cause_is_one_line(trace, cause):
     assert root_cause(trace) == cause
 
 
+def test_a_long_cause_keeps_its_beginning_and_its_end():
+    cause = root_cause(f"a.E: cannot read from [{'lsn=1, ' * 200}], because it is no longer available\n\tat a.B.c\n")
+    assert cause.startswith("E: cannot read from")
+    assert cause.endswith("because it is no longer available")
+    assert len(cause) <= 300
+
+
 def connector(*states):
     tasks = [Instance(number, state, "w", "a.E: broken" * (state == "failed")) for number, state in enumerate(states)]
     return Connector("a", "sink", {}, instance=Instance(None, "running", "w"), tasks=(*tasks,), task_count=len(tasks))
