@@ -54,5 +54,6 @@ steps:
     otherwise: the failover is incomplete; see `logctl mirror status ${mirror}`, and run the playbook again
   - name: start the applications
     tell: >-
-      start the applications with the addresses of this cluster; to protect it again, delete the first mirror on the
-      other cluster with `logctl mirror delete`, and start `logctl mirror run` in the first direction
+      run the commands that the failover has printed for SQL queries and connectors, and start the applications with
+      the addresses of this cluster; to protect it again, start `logctl mirror run` in the first direction with a new
+      name in --mirror, and keep the first mirror until every group has read the records that it copied

@@ -37,5 +37,5 @@ steps:
     otherwise: the failover is incomplete; see `logctl mirror status ${mirror}`, and run the playbook again
   - name: start the applications
     tell: >-
-      start the applications with the addresses of this cluster; when the source is repaired, the playbook `fail-back`
-      returns to it
+      run the commands that the failover has printed for SQL queries and connectors, and start the applications with
+      the addresses of this cluster; when the source is repaired, the playbook `fail-back` returns to it
