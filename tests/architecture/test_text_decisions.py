@@ -52,6 +52,7 @@ STORED_TEXT = {
     "admin/state/lint.py:_finding": "the FILE:LINE with which every reader of files begins its errors",
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",
     "engine/simulation/machine.py:_log_event": "a simulated node's log, in which an internal fault fails the run",
+    "services/backup/admin/restore.py:_may_concern": "the warnings that a backup point has stored",
     "services/sql/admin/queries/reads.py:service_condition": "the status that an earlier release has stored",
 }
 """The functions that read a log or a served format, which has only the sentence."""

@@ -35,7 +35,7 @@ class LoadChecks:
         self._first_source = self._first_source or source
         if source not in ("", self._first_source):
             self._warn_once("topics", _merged_topics_warning(self._topic, self._first_source, source))
-        if source not in ("", self._topic) and encoded.record.headers and "dead letter" not in self._warned:
+        if source not in ("", self._topic) and encoded.record.headers and "dead-letter" not in self._warned:
             self._check_dead_letter(encoded, source, line)
         return encoded
 
@@ -44,7 +44,7 @@ class LoadChecks:
         origin = origin_of(Record(0, 0, key, value, headers))
         if isinstance(origin, RecordOrigin) and origin.topic == self._topic:
             self._warn_once(
-                "dead letter",
+                "dead-letter",
                 f"line {line} is a dead letter, and keeps the headers about its failure, which can shorten its "
                 f"retries; to send it back without them, load it into topic {source}, and run "
                 f"`logctl record copy {source} --to-origin` with your --group, or with the --offsets of the load",
