@@ -187,7 +187,6 @@ def _show_demo(
     with demo_cluster() as cluster:
         for name in dict.fromkeys(incidents):
             cluster.stage(name)
-        cluster.add_features()
         from logctl.admin.contexts.target import ClusterTarget, resolve_connection
         from logctl.tui.run import run
 

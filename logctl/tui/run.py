@@ -49,6 +49,10 @@ class ClusterStart(Protocol):
     on_progress: Callable[[str], object]
 
     @property
+    def is_ready(self) -> bool:
+        """Whether `wait` returns at once."""
+
+    @property
     def incidents(self) -> Mapping[str, str]:
         """The incidents that can be staged, by name, with their labels."""
 
@@ -58,6 +62,9 @@ class ClusterStart(Protocol):
 
     def stage(self, name: str) -> None:
         """Start an incident; returns at once."""
+
+    def add_features(self, view: str) -> None:
+        """Start what the view shows, unless that runs already; returns at once."""
 
     def wait(self) -> None:
         """Until it answers. Raises LogctlError when it does not start."""
@@ -102,9 +109,9 @@ def _show(
 
     store = ReadingStore()
     if start is not None:
-        store.notices = start.notices
+        store.notices, store.waiting_text = start.notices, lambda: _waiting_text(start)
     first = view_class(view)(store, argument)
-    header = cluster_label(cluster)._replace(waiting_text=start.sentence if start is not None else "connecting")
+    header = cluster_label(cluster)._replace(waiting_text="connecting" if start is None else "starting")
     with FirstFrame(header, first) as frame:
         frame.begin()
         relay = _Relay(store, frame, recorder)
@@ -125,9 +132,9 @@ def _show(
             app.sub_title = "recording"
             recorder.on_failure = lambda sentence: app.call_later(app.recording_failed, sentence)
         if start is not None:
-            app.waits_for = start.sentence
+            app.waits_for, app.view_entered = header.waiting_text, start.add_features
             app.mode_title, app.mode_actions = "Demo", _incident_actions(start)
-            start.on_progress = lambda sentence: setattr(app, "waits_for", sentence)
+            start.on_progress = lambda sentence: app.is_running and app.call_later(app.refresh_soon)
         frame.end()
         # What is loaded is no garbage: to look through it takes longer than to paint the screen.
         gc.freeze()
@@ -138,6 +145,10 @@ def _show(
                 app.run_to_end()
         finally:
             frame.is_left = SameScreenDriver.has_left
+
+
+def _waiting_text(start: ClusterStart) -> str:
+    return "reading…" if start.is_ready else f"The demo is {start.sentence}…"
 
 
 def _incident_actions(start: ClusterStart) -> list[Action]:

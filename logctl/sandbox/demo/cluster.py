@@ -21,6 +21,7 @@ from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.ports import distinct_ports
 from logctl.common.system.folders import user_folders
 from logctl.local import known_folders, local_nodes
+from logctl.sandbox.demo.parts import EVERY_VIEW, PARTS, DemoPart
 
 NODES: Final = 3
 PAST_S: Final = 930
@@ -50,13 +51,14 @@ class DemoCluster:
     def __init__(self, past_s: int) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None
-        self.sentence = f"starting {NODES} nodes in {self.folder}"
+        self.sentence = f"starting {NODES} nodes"
         choose = distinct_ports()
         ports = [str(choose(0)) for _ in range(NODES)]
         self.addresses = ",".join(f"127.0.0.1:{port}" for port in ports)
         self.notices = {view: text.format(address=f"127.0.0.1:{ports[0]}") for view, text in _NEEDS_JVM.items()}
         self._ready, self._complete = threading.Event(), threading.Event()
         self._failure = ""
+        self._wanted: set[DemoPart] = set()
         command = [sys.executable, "-P", "-m", "logctl.sandbox.demo.process", str(self.folder), str(past_s), *ports]
         with open(self.folder / "demo.log", "wb") as log:
             self._process = subprocess.Popen(
@@ -71,6 +73,10 @@ class DemoCluster:
         self._listener = threading.Thread(target=self._listen, name="demo", daemon=True)
         self._listener.start()
 
+    @property
+    def is_ready(self) -> bool:
+        return self._ready.is_set()
+
     def wait(self) -> None:
         """Until it answers. Raises OperationFailed when it does not start."""
         self._ready.wait()
@@ -78,7 +84,7 @@ class DemoCluster:
             raise OperationFailed(self._failure)
 
     def wait_for_features(self) -> None:
-        """Until `add_features` has tried each part. Raises OperationFailed when the demo's process ends before."""
+        """Wait until the first `add_features` has tried its parts. Raises OperationFailed if the demo ends before."""
         self._complete.wait()
         self.wait()
 
@@ -87,9 +93,13 @@ class DemoCluster:
         check_incident(name)
         self._request(name)
 
-    def add_features(self) -> None:
-        """Add the services and the other parts of `features.py`; returns at once."""
-        self._request(FEATURES)
+    def add_features(self, view: str = EVERY_VIEW) -> None:
+        """Add the parts of `features.py` that the view shows, unless they were asked for before; returns at once."""
+        if new := [part for part in PARTS if view in (EVERY_VIEW, *part.views) and part not in self._wanted]:
+            self._wanted.update(new)
+            for part in new:
+                self.notices |= dict.fromkeys(part.views, f"the demo is starting {part.label}…")
+            self._request(f"{FEATURES} {view}")
 
     def _request(self, name: str) -> None:
         assert self._process.stdin is not None
@@ -127,7 +137,7 @@ class DemoCluster:
                     self.on_progress(self.sentence)
         if not self._ready.is_set():
             self._failure = f"the demo did not start: its process ended early (its last output: {self.sentence})"
-        elif not self._complete.is_set():
+        elif self._wanted and not self._complete.is_set():
             self._failure = "the demo's process ended while setting up sample services, such as the schema registry"
         self._ready.set()
         self._complete.set()

@@ -24,7 +24,7 @@ from logctl.common.errors import LogctlError
 from logctl.sandbox.demo.records import POISON_HEADER
 
 _TIMEOUT_S: Final = 10.0
-_COMMIT_EVERY_S: Final = 1.0
+_COMMIT_EVERY_S: Final = 2.0
 _JOBS_AT_ONCE: Final = 8
 _JOB_S: Final = 0.08
 _FAILING_JOBS: Final = 0.05

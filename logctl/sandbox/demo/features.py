@@ -1,4 +1,4 @@
-"""The parts of `logctl dash --demo` that start after its first screen, set up with the commands that a user would run.
+"""The parts of `logctl dash --demo` that start when a view needs them, set up with the commands that a user would run.
 
 groups        the share group `packing` works off the orders
 transactions  a transactional producer writes the ledger
@@ -27,6 +27,7 @@ from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.local import services
 from logctl.sandbox.demo import records as demo_records
 from logctl.sandbox.demo.consumer import DemoGroup
+from logctl.sandbox.demo.parts import EVERY_VIEW, PARTS, DemoPart
 from logctl.services.registry.model.packages import require_registry_packages
 from logctl.services.sql.model.packages import require_sql_packages
 
@@ -124,35 +125,29 @@ class DemoFeatures:
     ) -> None:
         self._folder, self._commands, self._workload = folder, commands, workload
         self._start_warehouse, self._explain = start_warehouse, explain
+        self._tried: set[DemoPart] = set()
 
-    def add(self) -> None:
-        """One part after the other, so that the dashboard keeps a core. A failed part does not stop the others."""
-        parts = (
-            ("a share group", (), self._workload.start_packing),
-            ("a transactional producer", ("transactions",), self._transactions),
-            ("a tiered topic", ("tiers",), self._tier),
-            ("users and ACLs", ("acls", "users"), self._access),
-            ("a schema registry", ("subjects",), self._registry),
-            ("a continuous query", ("queries",), self._sql),
-            ("a second cluster and a mirror", ("mirrors", "contexts"), self._mirror),
-        )
-        for label, views, _ in parts:
-            self._explain_all(views, f"the demo is about to add {label}…")
-        for label, views, add in parts:
-            if self._commands.closed.is_set():
-                return
+    def add(self, view: str) -> None:
+        """Add the parts that the view shows, unless they were tried before. A failed part does not stop the others."""
+        for part in PARTS:
+            if view not in (EVERY_VIEW, *part.views) or part in self._tried or self._commands.closed.is_set():
+                continue
+            self._tried.add(part)
             try:
-                add()
-                self._explain_all(views, "")
+                getattr(self, f"_{part.name}")()
+                self._explain_all(part.views, "")
             except LogctlError as error:
                 cause = "; ".join(filter(None, (error.message, error.hint)))
-                self._explain_all(views, f"the demo runs without {label}: {cause}")
+                self._explain_all(part.views, f"the demo runs without {part.label}: {cause}")
             except OSError as error:
-                self._explain_all(views, f"the demo runs without {label}: {error}")
+                self._explain_all(part.views, f"the demo runs without {part.label}: {error}")
 
     def _explain_all(self, views: Iterable[str], sentence: str) -> None:
         for view in views:
             self._explain(view, sentence)
+
+    def _packing(self) -> None:
+        self._workload.start_packing()
 
     def _transactions(self) -> None:
         self._workload.create([demo_records.LEDGER])
@@ -180,6 +175,7 @@ class DemoFeatures:
 
     def _sql(self) -> None:
         require_sql_packages()
+        self.add("transactions")  # the query reads the ledger
         self._commands.serve("sql run")
         self._commands.run("sql", _STATEMENTS)
         self._commands.run("config set --topic balances min.compaction.lag.ms=0 -y")  # lets a trigger remove records
@@ -188,6 +184,8 @@ class DemoFeatures:
         warehouse = self._start_warehouse()
         warehouse.create([demo_records.SHIPMENTS])
         warehouse.produce([demo_records.SHIPMENTS])
+        # The preview of a failover sees only groups with offsets.
+        self._commands.run(f"group reset tracking --topic shipments --to-earliest -y -b {warehouse.bootstrap}")
         warehouse.consume([DemoGroup("tracking", (demo_records.SHIPMENTS.name,))])
         self._commands.run(f"context add demo -b {self._workload.bootstrap}")
         self._commands.run(f"context add warehouse -b {warehouse.bootstrap}")

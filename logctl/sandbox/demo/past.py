@@ -103,7 +103,7 @@ class DemoPast:
                         return
                     while events and events[0][0] <= from_ms:
                         events.popleft()[1]()
-                    report(f"playing the demo's past: {(until_ms - from_ms) // _MINUTE_MS + 1} min ago")
+                    report(f"running the consumers of {(until_ms - from_ms) // _MINUTE_MS + 1} min ago")
                     self._clock.set(min(until_ms, from_ms + _STEP_MS))
                     for processed in [pool.submit(group.process, from_ms, self._clock.at_ms) for group in groups]:
                         processed.result()

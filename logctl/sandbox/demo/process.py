@@ -1,9 +1,9 @@
 """Runs the cluster of `logctl dash --demo`: `python -m logctl.sandbox.demo.process FOLDER PAST_S PORT...`.
 
 What is being done is written to stdout, a sentence a line, then 'ready'. Each line of stdin names an incident to
-stage, or is 'features', which adds the parts of `features.py`. These write 'view NAME REASON' for views that are
-empty, and then 'complete'. When stdin ends, the services and nodes are stopped, also nodes that the user has started
-again, and the folder is removed.
+stage, or is 'features VIEW', which adds that view's parts of `features.py`. These write 'view NAME REASON' for views
+that are empty, and then 'complete'. When stdin ends, the services and nodes are stopped, also nodes that the user has
+started again, and the folder is removed.
 """
 
 from __future__ import annotations
@@ -128,10 +128,10 @@ def _start_workload(
     from logctl.sandbox.demo.past import DemoPast
 
     workload = _workload_of(starts, stopped)
-    report("creating the demo's topics")
+    report("creating the topics of a web shop")
     with clock.dating_changes():
         workload.prepare()
-    report("writing the records of the demo's past")
+    report("writing the records of the last 15 minutes")
     DemoPast(workload, clock, connections).play(report, stopped)
     return workload
 
@@ -146,23 +146,25 @@ def _work(
 ) -> None:
     from logctl.sandbox.demo.features import DemoCommands, DemoFeatures
 
-    starting = threading.Lock()
+    starting, adding = threading.Lock(), threading.Lock()
 
     def start_warehouse() -> DemoWorkload:
         with starting:
             return _workload_of(start_nodes(folder / WAREHOUSE, [free_port(0)], reading, {}), stopped)
 
-    def add_features() -> None:
+    def add_features(view: str) -> None:
         try:
-            DemoFeatures(folder, commands, workload, start_warehouse, _explain_view).add()
+            with adding:  # one part after the other, so that the dashboard keeps a core
+                features.add(view)
         finally:
             report(COMPLETE)
 
     report(READY)
     with closing(DemoCommands(folder, workload.bootstrap, reading)) as commands:
+        features = DemoFeatures(folder, commands, workload, start_warehouse, _explain_view)
         for request in iter(requests.get, None):
-            if request == FEATURES:
-                threading.Thread(target=add_features, name=FEATURES, daemon=True).start()
+            if request.startswith(FEATURES):
+                threading.Thread(target=add_features, args=request.split()[1:], name=FEATURES, daemon=True).start()
             elif request == "group":
                 workload.poison()
             elif request == "broker":

@@ -113,15 +113,15 @@ _BOUNDED: Final = {"segment.bytes": "4MiB", "retention.bytes": "16MiB"}
 """A demo that is left running must not fill the disk."""
 _COMPACTED: Final = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "1", "max.compaction.lag.ms": "1h"}
 """The charts need the timestamps of the recent records, so only a trigger compacts sooner than once an hour."""
-CLICKS: Final = DemoTopic("clicks", 6, 3, 24, 0, _click, {"retention.ms": "6h", **_BOUNDED})
+CLICKS: Final = DemoTopic("clicks", 6, 3, 10, 0, _click, {"retention.ms": "6h", **_BOUNDED})
 PAYMENTS: Final = DemoTopic("payments", 3, 3, 12, 0, _payment, {"retention.ms": "30d", **_BOUNDED})
 ARCHIVE: Final = DemoTopic("archive", 1, 2, 0, 1200, _invoice, {"retention.ms": "-1"})
-ACCESS_LOG: Final = DemoTopic("access-log", 1, 3, 3, 0, _request, {"segment.bytes": "1MiB"})
+ACCESS_LOG: Final = DemoTopic("access-log", 1, 3, 2, 0, _request, {"segment.bytes": "1MiB"})
 TOPICS: Final = (
-    DemoTopic("orders", 3, 3, 12, 0, _order, {"retention.ms": "7d", **_BOUNDED}),
+    DemoTopic("orders", 3, 3, 5, 0, _order, {"retention.ms": "7d", **_BOUNDED}),
     PAYMENTS,
     CLICKS,
-    DemoTopic("inventory", 3, 3, 4, 0, _stock, _COMPACTED),
+    DemoTopic("inventory", 3, 3, 2, 0, _stock, _COMPACTED),
     ACCESS_LOG,
     ARCHIVE,
 )

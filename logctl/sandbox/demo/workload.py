@@ -35,7 +35,7 @@ from logctl.sandbox.demo.records import ARCHIVE, CLICKS, PAYMENTS, TOPICS, DemoT
 from logctl.sandbox.demo.traffic import PRODUCE_OPTIONS, TopicTraffic, flush, open_producer
 
 _TIMEOUT_S: Final = 30.0
-_TICK_S: Final = 0.25
+_TICK_S: Final = 1.0
 _RETRY_S: Final = 2.0
 _TRANSACTION_S: Final = 5.0
 """A transaction stays open long enough to be seen."""
@@ -49,7 +49,7 @@ _MOVE_BYTES_PER_S: Final = 100_000
 _POISON_DELAY_MS: Final = 45_000
 _PACKERS: Final = 3
 
-SHIPPING: Final = DemoGroup("shipping", ("orders", "inventory"), members=2, rate=25)
+SHIPPING: Final = DemoGroup("shipping", ("orders", "inventory"), members=2, rate=11)
 BILLING: Final = DemoGroup("billing", (PAYMENTS.name,), rate=PAYMENTS.rate * 1.45)
 GROUPS: Final = (
     SHIPPING,

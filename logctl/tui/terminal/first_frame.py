@@ -86,7 +86,7 @@ class FirstFrame:
         view, inner = self._view, max(1, width - 4)
         items = [item for item in view.items() if not view.internal(item)][: max(0, height - _LINES_AROUND)]
         columns = [column for column in view.columns() if not column.wide]
-        rows: list[Line] = table_lines(columns, items, inner) if items else [[("reading…", MUTED)]]
+        rows: list[Line] = table_lines(columns, items, inner) if items else [[(view.store.waiting_text(), MUTED)]]
         rows += [()] * (height - _LINES_AROUND + 1 - len(rows))
         title = cut([(f" {view.heading} ", KEY)], inner)
         return [

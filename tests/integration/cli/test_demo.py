@@ -181,7 +181,7 @@ def test_every_view_without_a_jvm_gets_rows_and_a_kill_leaves_no_process(tmp_pat
 def test_a_part_whose_package_is_missing_names_the_package_and_the_others_start(tmp_path: Path, monkeypatch):
     monkeypatch.setattr("logctl.common.extras._is_installed", lambda module: module not in ("aiohttp", "duckdb"))
     commands, notices = Mock(closed=threading.Event()), {}
-    DemoFeatures(tmp_path, commands, Mock(), Mock(), notices.__setitem__).add()
+    DemoFeatures(tmp_path, commands, Mock(), Mock(), notices.__setitem__).add("*")
     assert {view for view, reason in notices.items() if reason} == {"subjects", "queries"}
     assert notices["subjects"].endswith(" aiohttp")
     assert notices["queries"].startswith("the demo runs without a continuous query: SQL needs Python packages")
