@@ -106,6 +106,8 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.faults_only = False
         self.internal = False
         self.wide = False
+        self.view_entered: Callable[[str], object] = str
+        """Is called with the view's name."""
         self.frame = ViewFrame(self._open_page)
         self.table: ItemTable | None = None
         """The table with the cursor; None where the view has no table."""
@@ -142,6 +144,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         """Give the views what they need to know of the shown cluster."""
         self.store.is_read_only = bool(self.refusal_of_changes)
         self.store.advice = str if self.cluster is None else self.cluster.advice
+        self.store.shown_command = str if self.cluster is None else self.cluster.shown_command
 
     def on_resize(self) -> None:
         self.call_after_refresh(self.refresh_soon)
@@ -199,7 +202,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         if self.view.has_charts and self.store.window.cursor_s is not None:
             self.show_window(TimeWindow(self.store.window.span_s))
         elif self.filter_text:
-            self._filter("")
+            self.set_filter("")
         elif table is not None and table.marks:
             table.unmark()
             self.refresh_frame()
@@ -244,6 +247,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         if view is self._entered:
             return  # two views were opened before the first was shown
         self._entered, self._detail_names = view, set()
+        self.view_entered(view.name)
         self._unread = {source.name for source in view.sources()}
         body = view.body() or ItemTable(id="table")
         with self.batch_update():
@@ -273,7 +277,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         items: Sequence[Item] = view.items()
         if not self.internal:
             items = [item for item in items if not view.internal(item)]
-        if self.faults_only:
+        if self.faults_only and not view.filter_refusal:
             items = [item for item in items if view.faulty(item)]
         layout_key = view.layout_key()
         columns, self._layout_key = columns or layout_key != self._layout_key, layout_key
@@ -285,7 +289,7 @@ class DashboardApp(App[None], inherit_bindings=False):
             try:
                 table.filter(self.filter_text)
             except UsageError as error:  # the view no longer has the column
-                self._filter("")
+                self.set_filter("")
                 self.say(f"the filter was cleared: {error.message}", error=True)
 
     # -- readings ------------------------------------------------------------------------------------------------------
@@ -449,9 +453,9 @@ class DashboardApp(App[None], inherit_bindings=False):
         return self.view.detail_sources(self.current_row) if self.current_row and is_shown else ()
 
     def on_prompt_changed(self, message: Prompt.Changed) -> None:
-        self._filter(message.text)
+        self.set_filter(message.text)
 
-    def _filter(self, text: str, *, is_entered: bool = False) -> bool:
+    def set_filter(self, text: str, *, is_entered: bool = False) -> bool:
         """Return whether the filter could be read. The rows stay as they are otherwise."""
         if not self._tables:
             return True
@@ -466,7 +470,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         return True
 
     def on_prompt_entered(self, message: Prompt.Entered) -> None:
-        if message.sign == FILTER and not self._filter(message.text, is_entered=True):
+        if message.sign == FILTER and not self.set_filter(message.text, is_entered=True):
             self._prompt.open(FILTER, message.text)  # a click may have taken the focus
             return
         self._close_prompt()
@@ -475,7 +479,7 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     def on_prompt_left(self, message: Prompt.Left) -> None:
         if message.sign == FILTER:
-            self._filter("")
+            self.set_filter("")
         self._close_prompt()
 
     def _close_prompt(self) -> None:

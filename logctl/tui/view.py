@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
+from logctl.admin.listings.units import UNKNOWN
 from logctl.common.errors import UsageError
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.data.collect import Item, PolledSource
@@ -69,6 +70,8 @@ class ResourceView:
     framed: ClassVar[bool] = True
     """False where the body draws frames of its own."""
     has_charts: bool = False
+    filter_refusal: ClassVar[str] = ""
+    """Why the rows cannot be filtered; empty where they can."""
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         """Raises UsageError for an argument that is missing or means nothing."""
@@ -125,9 +128,10 @@ class ResourceView:
         return self.actions
 
     def detail(self, item: Item, width: int) -> Detail | None:
-        """The pane for the item under the cursor, by default with every column in full; None hides the pane."""
+        """The pane for the item under the cursor, by default with each column that has a value; None hides the pane."""
         name, *columns = self.columns()
-        fields = [(column.title.lower(), [(column.text(item), column.style(item))]) for column in columns]
+        filled = [column for column in columns if column.text(item) not in ("", UNKNOWN)]
+        fields = [(column.title.lower(), [(column.text(item), column.style(item))]) for column in filled]
         return Detail(name.text(item), field_lines(fields, width))
 
     def charts(self, item: Item) -> ChartSet:

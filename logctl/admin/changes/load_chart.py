@@ -1,6 +1,6 @@
 """Draws each broker's load before and after moves as bars.
 
-BROKER  DISK                 WRITES MiB/s           LED TRAFFIC MiB/s
+BROKER  DISK                 WRITES MiB/s           AS LEADER MiB/s
      1  ████░░░·· 80% → 50%  ██████░░░ 80.0 → 50.0  ██████░░░ 80.0 → 50.0
      2  ██▒▒····· 20% → 50%  ██▒▒▒▒··· 20.0 → 50.0  ██▒▒▒▒··· 20.0 → 50.0
 """
@@ -76,7 +76,7 @@ def _measures(loads: Loads) -> list[_Measure]:
     disk = measure("DISK", "disk_share")._replace(full=1, text="{:.0%}".format)
     size = _in_bytes(measure("SIZE {}", "bytes"))
     writes = _in_bytes(measure("WRITES {}/s", "bytes_per_second"))
-    led = _in_bytes(measure("LED TRAFFIC {}/s", "led_bytes_per_second"))
+    led = _in_bytes(measure("AS LEADER {}/s", "led_bytes_per_second"))
     differs = len({disk.text(share) for pair in disk.values.values() for share in pair}) > 1
     stored = [disk] if differs else [size] if size.full else []
     return stored + ([writes, led] if led.full else [measure("REPLICAS", "replicas"), measure("LEADERS", "leaders")])

@@ -47,7 +47,7 @@ def time_marks(
     events, onsets = (past["events"], past["onsets"]) if past else ((), ())
     since_s = store.now_s() - store.window.span_s
     marks = _without_repeats([TimeMark(ms / 1000, sign, text) for ms, sign, text in events if ms / 1000 >= since_s])
-    marks += (TimeMark(at_ms / 1000, ONSET, f"lag began to grow{why and ': '}{why}") for at_ms, why in onsets)
+    marks += (TimeMark(ms / 1000, ONSET, f"lag began to grow about then{why and ': '}{why}") for ms, why in onsets)
     marks += _change_marks(store, is_related)
     return sorted((mark for mark in marks if mark.at_s >= since_s), key=_importance)
 
@@ -100,5 +100,5 @@ def mark_lines(marks: Sequence[TimeMark], cursor_s: float | None, width: int, he
 
 
 def _line(mark: TimeMark, is_selected: bool) -> Line:
-    sign = (f"{ONSET}~", f"{WARNING} {STRONG}") if mark.sign == ONSET else (f"{mark.sign} ", KEY)
+    sign = (f"{mark.sign} ", f"{WARNING} {STRONG}" if mark.sign == ONSET else KEY)
     return [sign, (clock_text(mark.at_s), f"{KEY} {REVERSED}" if is_selected else MUTED), (f" {mark.text}", "")]

@@ -12,7 +12,7 @@ from logctl.tui.control.performing import refusal_of
 from logctl.tui.views import VIEWS
 from logctl.tui.widgets.columns import MUTED, STRONG
 from logctl.tui.widgets.lines_view import LinesView
-from logctl.tui.widgets.styled import KEY, Line, side_by_side, wrapped
+from logctl.tui.widgets.styled import KEY, Line, key_label, side_by_side, wrapped
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
@@ -29,6 +29,11 @@ EVERYWHERE: Final = (
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
     ("w", "show extra columns"), ("Y", "names as a tree or a list"), ("esc", "go back"),
     ("q", "previous view, else quit"), ("Q", "quit the dashboard"),
+)  # fmt: skip
+_MARKS: Final = (
+    ("▲", "the lag began to grow"), ("◆", "a change of this resource"), ("◇", "a change elsewhere"),
+    ("S", "the group stalled"), ("R", "the group resumed"), ("W", "the group was rewound"),
+    ("B", "the group rebalanced"), ("░", "no data"),
 )  # fmt: skip
 _KEY_CELLS: Final = 12
 _SCROLL: Final = {"j": 1, "down": 1, "k": -1, "up": -1, "pagedown": 10, "space": 10, "pageup": -10}
@@ -64,6 +69,7 @@ def help_lines(app: DashboardApp, width: int) -> list[Line]:
     title, actions = app.helped
     usable = [action for action in actions if not refusal_of(app, action, 1)]
     sections = [(title, _entries(usable)), (app.mode_title, _entries(app.mode_actions)), ("Every view", EVERYWHERE)]
+    sections.append(("Marks in charts", _MARKS))
     lines: list[Line] = []
     if refusal := app.refusal_of_changes:
         lines += wrapped([(f"Shortcuts that change the cluster are hidden: {refusal}.", MUTED)], width)
@@ -76,7 +82,7 @@ def help_lines(app: DashboardApp, width: int) -> list[Line]:
 
 
 def _entries(actions: Sequence[Action]) -> list[tuple[str, str]]:
-    return [(action.shown_key, action.label) for action in actions if action.key]
+    return [(key_label(action.shown_key), action.label) for action in actions if action.key]
 
 
 def _in_columns(entries: Sequence[tuple[str, str]], width: int) -> list[Line]:

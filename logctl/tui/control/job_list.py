@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from textual.message import Message
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
     from logctl.tui.control.jobs import Job, MakeRun
+
+_KINDS_OF_ROWS: Final = {"topics": "topic", "groups": "group", "acls": "acl", "quotas": "quota", "users": "user"}
+"""By the name of the view."""
 
 
 class JobChanged(Message):
@@ -60,7 +63,23 @@ class JobList(list["Job"]):
         for screen in self._app.screen_stack[1:]:
             if getattr(screen, "job", None) is job:
                 screen.refresh_job()  # type: ignore[attr-defined]
+                self._go_to_result(job)
         self.publish()
         if job.state.over:
             self._app.collector.read_now()
         self._app.refresh_soon()
+
+    def _go_to_result(self, job: Job) -> None:
+        """Put the cursor on what a finished job has created or changed, unless the cursor is on such a row. A filter
+        that would hide a new row is cleared."""
+        from logctl.tui.control.jobs import JobState
+
+        app, kind = self._app, _KINDS_OF_ROWS.get(self._app.view.name)
+        if job.state is not JobState.DONE or job.plan is None or app.table is None:
+            return
+        results = [change for change in job.plan.changes if change.resource.kind == kind and change.after is not None]
+        if not results or (app.current_row or {}).get("name") in [change.resource.name for change in results]:
+            return
+        if all(row["name"] != results[0].resource.name for row in app.table.shown):
+            app.set_filter("")
+        app.table.go_to_name(results[0].resource.name, waits=True)

@@ -8,13 +8,12 @@ from typing import TYPE_CHECKING, Final
 from logctl.tui.control.actions import Action
 from logctl.tui.control.performing import refusal_of
 from logctl.tui.widgets.lines_view import ClickTarget
-from logctl.tui.widgets.styled import cut, key_hints, width_of
+from logctl.tui.widgets.styled import key_hints, key_label, width_of
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
 
 _GAP: Final = ClickTarget([("  ", "")])
-_LABEL_CELLS: Final = 40
 _PLACES: Final = {"actions": -1, "help": 1}
 
 
@@ -35,4 +34,4 @@ def hint_targets(app: DashboardApp, width: int) -> list[ClickTarget]:
 
 
 def _target(app: DashboardApp, action: Action) -> ClickTarget:
-    return ClickTarget(cut(key_hints([(action.shown_key, action.label)]), _LABEL_CELLS), partial(app.do, action))
+    return ClickTarget(key_hints([(key_label(action.shown_key), action.label)]), partial(app.do, action))

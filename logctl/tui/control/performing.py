@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import LogctlError
 from logctl.tui.control.actions import Action
@@ -11,6 +11,8 @@ from logctl.tui.data.collect import Item
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
+
+_FILTERS: Final = ("filter", "faults")
 
 
 def press(app: DashboardApp, key: str | None) -> bool:
@@ -50,5 +52,7 @@ def refusal_of(app: DashboardApp, action: Action, chosen: int) -> str:
     """Return why the action is not possible now; empty where it is."""
     if action.changes is not None and app.refusal_of_changes:
         return app.refusal_of_changes
+    if action.name in _FILTERS and app.view.filter_refusal:
+        return app.view.filter_refusal
     reason = action.refusal_of_rows(chosen)
     return f"{reason}; esc removes the marks" if reason and chosen else reason

@@ -88,6 +88,10 @@ class ShownCluster(NamedTuple):
         has_nul = any("\0" in word for word in words)
         return f"# for reference only, do not run (a shell cannot pass a NUL byte): {line}" if has_nul else line
 
+    def shown_command(self, command: str) -> str:
+        """Return a command without the cluster's flags, which the header already names."""
+        return command.replace(f" {shell_words.join(self.flags)}", "")
+
     def advice(self, text: str) -> str:
         """Return the text with the cluster's flags in each command that needs them."""
         from logctl.admin.health.causes.remedy_flags import OF_THIS_MACHINE

@@ -30,8 +30,12 @@ class ReadingStore:
         self.is_read_only = False
         self.advice: Callable[[str], str] = str
         """Names the shown cluster in the commands that a text advises."""
+        self.shown_command: Callable[[str], str] = str
+        """Removes the flags that name the shown cluster from the commands in a text."""
         self.notices: Mapping[str, str] = {}
         """By a view's name: the demo's reason why the view is empty, in place of the view's own notice."""
+        self.waiting_text: Callable[[], str] = lambda: "reading…"
+        """Stands in place of rows that were not read yet."""
         self._trends = {figure: Trend(figure) for figure in FIGURES}
         self._readings: dict[str, Reading] = {}
         self._slowest_s: dict[str, float] = {}

@@ -146,7 +146,7 @@ class JobScreen(PanelScreen):
             (_STATUS_LINES if is_running and not self.is_short else len(status) + (not self.is_short)),
         )
         fixed += show_lines(self._problem, clipped(self._prompt_lines(), width, 2 if self.is_short else 5))
-        command = [] if self.is_short else [(), *command_lines(job.command, width, 3)]
+        command = [] if self.is_short else [(), *command_lines(job.cluster.shown_command(job.command), width, 3)]
         fixed += show_lines(self._command, command) + self._show_answer() + (not self.is_short)
         self._show_body(width - 1, has_new_state=has_new_state)
         self._body.display = bool(self._body.lines)  # an empty body would take the line of the buttons

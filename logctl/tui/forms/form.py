@@ -26,6 +26,13 @@ class FormModel:
     title: str
     initial: FieldValues
     first_field: str = ""
+    shows_effect: bool = True
+    effect_height: ClassVar[int] = 5
+    """The lines that are reserved for the effect."""
+    left_out: ClassVar[tuple[str, ...]] = ()
+    """The kinds of notes that only the preview shows, because the form has few lines."""
+    effect_interval_s: ClassVar[float | None] = None
+    """How often the effect of unchanged values is planned again; None: never."""
 
     def __init__(self) -> None:
         self.facts: dict[str, Any] = {}
@@ -46,26 +53,6 @@ class FormModel:
     def lookups(self) -> Mapping[str, Callable[[Session], Any]]:
         """What is read once when the form opens."""
         return {}
-
-
-class HandMadeForm(FormModel):
-    """A form for one duty, which shows the effect of its values. `name`: the change that the form was opened for."""
-
-    effect_height: ClassVar[int] = 5
-    """The lines that are reserved for the effect."""
-    left_out: ClassVar[tuple[str, ...]] = ()
-    """The kinds of notes that only the preview shows, because the form has few lines."""
-    effect_interval_s: ClassVar[float | None] = None
-    """How often the effect of unchanged values is planned again; None: never."""
-
-    def __init__(self, name: str, given: Arguments) -> None:
-        super().__init__()
-        values = self.values_of(name, given)
-        self.initial = {field.name: field.empty for field in self.fields(_Unset(values))} | values
-
-    def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
-        """The values that show these arguments, and of every choice. Also sets the title and the first field."""
-        raise NotImplementedError
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Plan the request in a worker thread, and return the main lines of its preview. Raises LogctlError."""
@@ -88,6 +75,19 @@ class HandMadeForm(FormModel):
 
         steps, *tables, _ = detail_blocks(preview(plan, hint=_MORE, shows_title=False), width)
         return [line for table in tables for line in table] or ([] if plan.consequences else steps)
+
+
+class HandMadeForm(FormModel):
+    """A form for one duty. `name`: the change that the form was opened for."""
+
+    def __init__(self, name: str, given: Arguments) -> None:
+        super().__init__()
+        values = self.values_of(name, given)
+        self.initial = {field.name: field.empty for field in self.fields(_Unset(values))} | values
+
+    def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
+        """The values that show these arguments, and of every choice. Also sets the title and the first field."""
+        raise NotImplementedError
 
 
 def consequence_rows(

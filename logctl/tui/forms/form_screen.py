@@ -48,6 +48,8 @@ from logctl.tui.widgets.styled import Line
 _TYPING_PAUSE_S: Final = 0.15
 _LABEL_CELLS: Final = 24
 _HELP_LINES: Final = 2
+_MOST_HELP_LINES: Final = 6
+"""A longer help takes its lines from the effect."""
 _COMMAND_LINES: Final = 3
 _MATCHES: Final = 20
 _TABLE_LINES: Final = 4
@@ -94,7 +96,7 @@ class FormScreen(PanelScreen):
         self._looked_up = set(form.lookups())
         cluster = self.dashboard.cluster
         assert cluster is not None, "a replay makes no changes"
-        form.advice = cluster.advice
+        form.advice, self._shown_command = cluster.advice, cluster.shown_command
         self._reader = LookupWorker(cluster, self._deliver)
         self._planner = LookupWorker(cluster, self._deliver, _TYPING_PAUSE_S)
         self._is_composed = False
@@ -150,11 +152,11 @@ class FormScreen(PanelScreen):
             self._problem = refusal if self._values == self._refused else ""
         except LogctlError as error:
             self._problem = error.message
-        if isinstance(self.form, HandMadeForm):
+        if self.form.shows_effect:
             self._plan_effect(self.form)
         self._paint()
 
-    def _plan_effect(self, form: HandMadeForm) -> None:
+    def _plan_effect(self, form: FormModel) -> None:
         request, values = self._request, dict(self._values)
         if request is not None and values == self._effect_of:
             return
@@ -185,7 +187,7 @@ class FormScreen(PanelScreen):
         key, result = message.key, message.result
         if key is self._effect_of:
             self._effect = _error_lines(result, self.form) if isinstance(result, LogctlError) else result
-            if isinstance(self.form, HandMadeForm) and self.form.effect_interval_s:
+            if self.form.effect_interval_s:
                 self.set_timer(self.form.effect_interval_s, partial(self._plan_again, key))
         elif isinstance(key, str) and not isinstance(result, LogctlError):
             self.form.facts[key] = result
@@ -223,7 +225,7 @@ class FormScreen(PanelScreen):
         if self.is_short:
             return min(most, field_lines + _HELP_LINES)
         below = 1 + _HELP_LINES + _COMMAND_LINES + 1
-        if isinstance(self.form, HandMadeForm):
+        if self.form.shows_effect:
             return min(most, field_lines + self.form.effect_height + below)
         return min(most, field_lines + below, max(most - _TABLE_LINES, below + _LEAST_FIELD_LINES))
 
@@ -244,7 +246,7 @@ class FormScreen(PanelScreen):
 
     def _paint_effect(self, label_width: int, room: int, field_lines: int) -> None:
         """Show the effect below the fields, with which it shares `room` lines. Only a long list of fields scrolls."""
-        if not isinstance(self.form, HandMadeForm):
+        if not self.form.shows_effect:
             show_lines(self._effect_view, ())
             return
         most = max(1, room - min(field_lines, 2 * _LEAST_FIELD_LINES) - 1)
@@ -256,18 +258,16 @@ class FormScreen(PanelScreen):
         control = self.focused
         is_completing = isinstance(control, TextControl) and control.completion() and self._values != self._refused
         problem = "" if is_completing else self._problem
-        if problem:
-            lines = clipped([[(problem, ALERT)]], width, _HELP_LINES + 2)
-        else:
-            text = control.field.help if isinstance(control, FieldControl) else self._request_summary()
-            lines = clipped([[(text, MUTED)]], width, _HELP_LINES + 1)
+        text = control.field.help if isinstance(control, FieldControl) else self._request_summary()
+        is_in_effect = self._effect == [[(problem, MUTED)]]
+        lines = clipped([[(problem, ALERT) if problem else (text, MUTED)]], width, _MOST_HELP_LINES)
+        if is_in_effect:
+            self._effect = ()
         matches = self._match_targets(control) if isinstance(control, TextControl) and not problem else []
         self._matches_view.show_targets(matches)
         self._matches_view.styles.height = 1
         self._matches_view.display = bool(matches)
-        height = _HELP_LINES + (not isinstance(self.form, HandMadeForm)) - bool(matches)
-        height = max(height, len(lines)) if problem else height
-        lines = clipped(lines, width, height)
+        height = max(len(lines), _HELP_LINES - bool(matches))
         return show_lines(self._help_view, [*[()] * (height - len(lines)), *lines]) + bool(matches)
 
     def _request_summary(self) -> str:
@@ -283,7 +283,8 @@ class FormScreen(PanelScreen):
 
     def _paint_command(self, width: int) -> int:
         """While a value cannot be read, the last command stays, marked as unfinished."""
-        command = f"{self._command} …" if self._request is None and self._command else self._command
+        shown = self._shown_command(self._command)
+        command = f"{shown} …" if self._request is None and shown else shown
         lines = command_lines(command, width, _COMMAND_LINES)
         height = self._command_height = max(self._command_height, len(lines))
         return show_lines(self._command_view, lines, height)

@@ -26,11 +26,14 @@ from logctl.tui.forms.fields import (
 )
 from logctl.tui.forms.form import FormModel, require
 from logctl.tui.forms.names import MECHANISMS
-from logctl.tui.forms.tasks import PASSWORD_SOURCE, Arguments, FormRequest, FormTask
+from logctl.tui.forms.tasks import PASSWORD_SOURCE, Arguments, ChangeTask, FormRequest, FormTask
 
 _NOT_GIVEN: Final = ""
 _REPEATED: Final = "repeated password"
 _SHOWN_WITHOUT_MORE: Final = 4
+_QUICKLY_PLANNED: Final = ("acl", "compact", "config", "group", "partition", "quota", "reassign", "topic", "txn")
+"""The nouns whose forms are planned after each pause in typing. Other plans may read whole topics, use SSH or ask for
+passwords, so only their previews show the effect."""
 _TITLE_NOUNS: Final = {"acl": "ACL", "logdir": "Log directory", "txn": "Transaction"}
 _LABELS: Final = {
     "add_config_file": "Settings file",
@@ -100,10 +103,13 @@ class GenericForm(FormModel):
     argument was given as None; without one, in the field of the last argument given. With `shows_all` it is in
     the first further field."""
 
+    effect_height = 4
+
     def __init__(self, task: FormTask, given: Arguments, *, shows_all: bool = False) -> None:
         super().__init__()
         self._task = task
         noun, blank, verb = task.name.partition(" ")
+        self.shows_effect = noun in _QUICKLY_PLANNED and isinstance(task, ChangeTask)
         self.title = _TITLE_NOUNS.get(noun, noun.capitalize()) + blank + verb
         first = [argument for argument in task.fields if self._is_first(argument, given)]
         rest = [argument for argument in task.fields if argument not in first]
@@ -194,8 +200,8 @@ def _label(argument: ChangeArgument) -> str:
 
 def _placeholder(argument: ChangeArgument) -> str:
     """What an empty field means, or else the form of its value."""
-    if argument.default not in (None, (), ""):
-        return f"default: {','.join(texts_of(argument.default))}"
+    if default := ",".join(texts_of(argument.default)):
+        return f"default: {default}"
     if argument.name == "mechanism":
         return "all"
     value = argument.about.value or ("N" if argument.type in (int, float) else "")

@@ -12,7 +12,6 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.members import members_of
 from logctl.admin.groups.unread_records import GroupPositions
 from logctl.admin.listings.units import rate_text
-from logctl.admin.listings.wording import join_names
 from logctl.admin.quotas.quotas import LIMITS, Subject, in_order, limit_text, list_quotas
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
@@ -80,7 +79,7 @@ class QuotaForm(HandMadeForm):
         if _CLIENT_IDS not in self.facts or not self._origin:
             return []
         client_ids = self.facts[_CLIENT_IDS]
-        return [(f"consumers: {join_names(client_ids)}" if client_ids else "no consumer is running", MUTED)]
+        return [(f"{len(client_ids):,} running, listed below" if client_ids else "no consumer is running", MUTED)]
 
     def _entity(self, values: FieldValues) -> dict[str, Any]:
         return {name: values[name] for name in _ENTITIES if (name == "ip") == (values["of"] == "ip")}

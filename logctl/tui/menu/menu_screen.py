@@ -15,7 +15,7 @@ from logctl.tui.dialogs.dialog_keys import DialogKeys
 from logctl.tui.menu.entries import ActionMenu, MenuEntry
 from logctl.tui.widgets.columns import ALERT, MUTED, TableColumn, shortened
 from logctl.tui.widgets.lines_view import ClickTarget, set_title
-from logctl.tui.widgets.styled import KEY, cut
+from logctl.tui.widgets.styled import KEY, cut, key_label
 from logctl.tui.widgets.table import ItemTable
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _WIDTH_MAX: Final = 96
 _FRAME_LINES: Final = 3
 """The border, and the line of keys."""
-_FRAME_CELLS: Final = 16
+_FRAME_CELLS: Final = 17
 """The border, the keys, the gaps and the scrollbar."""
 _MOVES: Final = {"down": 1, "j": 1, "tab": 1, "up": -1, "k": -1, "shift+tab": -1, "pagedown": 10, "pageup": -10}
 _HINTS: Final = (("enter", "choose"), ("esc", "close"), ("↑ ↓", "select"))
@@ -37,7 +37,7 @@ def _column(field: str, role: str, least: int) -> TableColumn:
     return TableColumn(field, lambda row: neutral(row[field]), lambda row: None, style=style, least=least)
 
 
-_COLUMNS: Final = (_column("key", KEY, 6), _column("title", "", 32), _column("present", "", 8))
+_COLUMNS: Final = (_column("key", KEY, 7), _column("title", "", 32), _column("present", "", 8))
 
 
 class MenuScreen(Dialog[None]):
@@ -128,4 +128,4 @@ def _row(entry: MenuEntry, present_cells: int) -> Item:
     """The present value loses its end, where the table would shorten each of its names."""
     present = "".join(text for text, _ in cut([(entry.present.text, "")], present_cells))
     title = entry.action.title[:1].upper() + entry.action.title[1:]
-    return {"name": entry.action.name, "key": entry.key, "title": title, "present": present, "entry": entry}
+    return {"name": entry.action.name, "key": key_label(entry.key), "title": title, "present": present, "entry": entry}

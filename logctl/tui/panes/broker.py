@@ -92,7 +92,7 @@ def broker_charts(store: ReadingStore, broker: Item) -> ChartSet:
     writes = continued(past_series(store, source.name, name, "writes"), series(trends.BROKER_WRITES))
     loading = loading_remarks(store, source)
     sampled = [("sampled", MUTED)] if store.fact(PRODUCE_RATE.name, "partial") else []
-    led = Chart("Writes to led partitions", PER_SECOND, [Curve(writes, "writes")], [*loading, *sampled])
+    led = Chart("Writes as leader", PER_SECOND, [Curve(writes, "writes")], [*loading, *sampled])
     bytes_out = scraped if (scraped := series(trends.BROKER_OUT)).newest is not None else series(trends.NODE_OUT)
     traffic = Curve(series(trends.BROKER_IN), "writes", "in"), Curve(bytes_out, "reads", "out")
     times = Curve(series(trends.NODE_PRODUCE), "writes", "produce"), Curve(series(trends.NODE_FLUSH), "reads", "flush")

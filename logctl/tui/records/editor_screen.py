@@ -26,14 +26,19 @@ _FORMS: Final = {
     "key": (("text", TEXT), ("hex", HEX), ("schema", SCHEMA), *_NUMBERS),
     "value": (("JSON", JSON), ("text", TEXT), ("hex", HEX), ("tombstone", NULL), ("schema", SCHEMA), *_NUMBERS),
 }
-_HINTS: Final = (("ctrl+r", "review"), ("esc", "cancel"), ("tab", "next field"), ("ctrl+z", "undo"))
+_HINTS: Final = (
+    ("enter", "review"), ("esc", "cancel"), ("tab", "next"), ("ctrl+t", "format"), ("ctrl+j", "new line"),
+    ("ctrl+z", "undo"),
+)  # fmt: skip
 
 
 class EditorScreen(Dialog[RecordDraft]):
     """`draft`: the fields to begin with, which differ from those of `source` after a preview."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("ctrl+r,ctrl+s", "review", priority=True),
+        Binding("enter,ctrl+r,ctrl+s", "review", priority=True),
+        Binding("ctrl+j,shift+enter", "new_line", priority=True),
+        Binding("ctrl+t", "choose_format", priority=True),
         Binding("escape", "cancel", priority=True),
     ]
 
@@ -129,16 +134,37 @@ class EditorScreen(Dialog[RecordDraft]):
         event.stop()
         self._check()
 
-    def on_input_submitted(self, event: Input.Submitted) -> None:
-        event.stop()
-        if event.input is self._key and not self._value.disabled:
-            self.set_focus(self._value)
-        else:
-            self.focus_next("Input, TextArea")
+    @property
+    def focus_chain(self) -> list[Widget]:
+        """Tab passes the lists of formats, which would swallow typed text."""
+        return [widget for widget in super().focus_chain if not isinstance(widget, Select)]
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool:
+        """Leave enter to an open list of formats."""
+        return action != "review" or not any(choice.expanded for choice in self.query(Select))
+
+    def action_new_line(self) -> None:
+        if isinstance(self.focused, TextArea):
+            self.focused.insert("\n")
+
+    def action_choose_format(self) -> None:
+        """Open the list of the key's formats in the key's field, and of the value's formats elsewhere."""
+        part = "key" if self.focused is self._key else "value"
+        for choice in self.query(Select):
+            if choice.name == part:
+                self.set_focus(choice)
+                choice.action_show_overlay()
 
     def on_descendant_focus(self) -> None:
         for row in self.query(Horizontal):
             row.set_class(row.has_focus_within, "current")
+        if isinstance(choice := self.focused, Select):
+            self.call_after_refresh(self._leave_closed_list, choice)
+
+    def _leave_closed_list(self, choice: Select[str]) -> None:
+        if self.focused is choice and not choice.expanded:
+            field = self._key if choice.name == "key" or self._value.disabled else self._value
+            self.set_focus(self._topic if field.disabled else field)
 
     def on_select_changed(self, event: Select.Changed) -> None:
         event.stop()

@@ -18,6 +18,7 @@ from textual.widgets import Static
 
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import LogctlError
+from logctl.tui.control.performing import press
 from logctl.tui.records.browsing import TopicBrowsing
 from logctl.tui.records.range_texts import status_parts
 from logctl.tui.records.search_marks import marked_ranges, split_at_marks
@@ -194,6 +195,9 @@ class RecordsPane(Vertical):
             is_fault = browsing.error or browsing.search_fault
             is_warning = is_fault or browsing.notice or page.notices or page.offline or page.progress.unexamined
             self.query_one("#progress").set_class(bool(is_warning or browsing.binary_warning), "notice")
+            if self._view.pending_key and (is_fault or (browsing.topic_id is not None and not browsing.is_running)):
+                key, self._view.pending_key = self._view.pending_key, ""
+                press(self.dashboard, key)
 
     def _show_status(self, parts: Sequence[str]) -> None:
         """The screen is arranged again only if the number of lines changes."""

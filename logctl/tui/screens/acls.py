@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.acls.listing import LISTED, explained_item, explained_lines
-from logctl.admin.changes.registry import find
-from logctl.common.errors import UsageError
+from logctl.common.system import shell_words
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
 from logctl.tui.data.collect import Item
 from logctl.tui.optional import OptionalView, optional_source
 from logctl.tui.view import Detail, Page
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
 from logctl.tui.widgets.styled import Line, wrapped
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
 
 _ARGUMENTS: Final = {
     "topic": "topic",
@@ -22,61 +24,41 @@ _ARGUMENTS: Final = {
     "delegation-token": "delegation_token",
     "user": "user_principal",
 }
-"""Type of a resource -> the argument of `acl grant` and `acl revoke` that names it."""
+"""Type of a resource -> the argument of `acl grant` that names it."""
 
 
 ACLS: Final = optional_source("ACLs", "DescribeAcls", 10.0, "acl list")
 ACCESS_PAGES: Final = (Page("ACLs", "acls"), Page("Users", "users"))
 
 
-def _described(items: Sequence[Item]) -> dict[str, Any]:
-    """What the ACLs say, as arguments that several of them can share."""
-    found: dict[str, Any] = {}
-    for item in items:
-        deny = "deny_" if item["permission"] == "deny" else ""
-        _add(found, f"{deny}principal", item["principal"])
-        _add(found, f"{deny}host", item["host"])
-        _add(found, "operation", item["operation"])
-        if item["resource_type"] == "cluster":
-            found["cluster"] = True
-        else:
-            _add(found, _ARGUMENTS[item["resource_type"]], item["resource_name"])
-    return found
-
-
-def _add(arguments: dict[str, Any], name: str, value: str) -> None:
-    values = arguments.setdefault(name, [])
-    if value not in values:
-        values.append(value)
-
-
 def _like(items: Sequence[Item]) -> dict[str, Any]:
-    """Arguments that grant the same again, for the operator to edit."""
-    arguments = _described(items[:1])
-    anywhere = {name: value for name, value in arguments.items() if name.endswith("host") and value == ["*"]}
-    pattern = {"pattern": "prefixed"} if items[0]["pattern_type"] == "prefixed" else {}
-    return {name: value for name, value in arguments.items() if name not in anywhere} | pattern
+    """Return the arguments that grant the same again, for the operator to edit."""
+    item = items[0]
+    deny = "deny_" if item["permission"] == "deny" else ""
+    arguments: dict[str, Any] = {f"{deny}principal": [item["principal"]]}
+    if item["host"] != "*":
+        arguments[f"{deny}host"] = [item["host"]]
+    arguments["operation"] = [item["operation"]]
+    if item["resource_type"] == "cluster":
+        arguments["cluster"] = True
+    else:
+        arguments[_ARGUMENTS[item["resource_type"]]] = [item["resource_name"]]
+    return arguments | ({"pattern": "prefixed"} if item["pattern_type"] == "prefixed" else {})
 
 
 def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    """Revoke exactly the chosen ACLs. Raises UsageError where the arguments would mean others too."""
-    from logctl.admin.acls.acls import Revoke
+    """Preview the revocation of exactly the chosen ACLs. One command would select all combinations of their parts."""
+    from logctl.admin.acls.acls import RevokeRules
+    from logctl.admin.acls.explanations import acl_command
     from logctl.admin.acls.rules import Rule
+    from logctl.admin.runner import Origin, plan_or_continue
 
-    patterns = {item["pattern_type"] for item in items}
-    arguments = _described(items) | {"pattern": patterns.pop() if len(patterns) == 1 else "any"}
-    change = find("acl", "revoke")
-    operation = change.operation(arguments)
-    assert isinstance(operation, Revoke)
-    chosen = {item["name"] for item in items}
-    for item in dashboard.store.items(ACLS.name):
-        rule = Rule(*(item[field] for field in Rule._fields))
-        if item["name"] not in chosen and operation.wanted.matches(rule):
-            raise UsageError(
-                f"the marked ACLs cannot be revoked together: that would also revoke the unmarked ACL '{rule}'",
-                "revoke the ACLs one at a time",
-            )
-    dashboard.change(change, arguments)
+    rules = tuple(Rule(*(item[field] for field in Rule._fields)) for item in items)
+    commands = [dashboard.shell_command(acl_command("revoke", rule, with_host=True)) for rule in rules]
+    command = shell_words.chain(commands)
+    cast("DashboardApp", dashboard).jobs.start(
+        "acl revoke", command, lambda session: plan_or_continue(session, RevokeRules(rules), Origin(command))
+    )
 
 
 def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:

@@ -7,12 +7,14 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.journal.listing import LISTED, plan_text, shown
+from logctl.admin.listings.units import UNKNOWN
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import all_changes
 from logctl.tui.screens.jobs import JOB_PAGES
-from logctl.tui.view import Page, ResourceView
-from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
+from logctl.tui.view import Detail, Page, ResourceView, field_lines
+from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn, all_listed
+from logctl.tui.widgets.styled import wrapped
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
@@ -99,6 +101,13 @@ class AuditView(ResourceView):
         first = {"WHEN": 0, "STATE": 1, "WHAT": 2}
         ordered = all_listed(sorted(columns, key=lambda column: first.get(column.title, 3)), {"STATE": change_style})
         return [column._replace(least=_TITLE_CELLS) if column.title == "WHAT" else column for column in ordered]
+
+    def detail(self, item: Item, width: int) -> Detail:
+        """The addresses and the cluster are those of the header, and the fields without a value are left out."""
+        cells = {column.title.lower(): column.text(item) for column in self.columns()}
+        names = ("state", "id", "by", "undoes", "undone-by", "running-by", "overrides", "command")
+        fields = [(name, cells[name]) for name in names if cells[name] not in ("", UNKNOWN)]
+        return Detail(cells["when"], [*wrapped([(cells["what"], STRONG)], width), *field_lines(fields, width)])
 
     def faulty(self, item: Item) -> bool:
         return change_style(item) in (ALERT, WARNING)

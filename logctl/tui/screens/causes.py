@@ -8,6 +8,7 @@ from itertools import chain, repeat
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.wording import counted
 from logctl.tui.charts.drawing import ChartSet
 from logctl.tui.charts.pasts import group_charts
 from logctl.tui.control.actions import ONE, Action, Dashboard
@@ -47,6 +48,7 @@ _VIEWS_OF_COMMANDS: Final = {
     "quota list": "quotas", "group history": "lag",
 }  # fmt: skip
 _EFFECTS_SHOWN: Final = 200
+_DONE: Final = "done"
 
 
 def title_cells(store: ReadingStore) -> int:
@@ -110,14 +112,21 @@ def _resolution(incident: Item) -> str:
 
 
 def _checklist(incident: Item, is_read_only: bool) -> str:
-    """Return a tick for each step that is done, and the next step with its key; empty without a next step."""
-    ticks = "[x] " * sum(remedy.get("is_done", False) for remedy in incident["remedies"])
+    """Return how many steps are done, and the next step with its key; empty without a next step."""
+    count = sum(remedy.get("is_done", False) for remedy in incident["remedies"])
+    done = f"{counted(count, 'step')} done" if count else ""
     for key, remedy in _keyed(incident):
-        is_usable = not is_read_only if remedy["change"] else not ticks
+        is_usable = not is_read_only if remedy["change"] else not done
         if is_usable and not remedy.get("is_done"):
-            step = remedy["label"] if key == REMEDY_KEYS[0] and not ticks else f"{key or 'a'}: {remedy['label']}"
-            return f"{ticks}[ ] {step}" if ticks else f"→ {step}"
-    return f"{ticks}not resolved: {incident['detail']}" if ticks and not incident["progress"] else ""
+            step = remedy["label"] if key == REMEDY_KEYS[0] else f"{key or 'a'}: {remedy['label']}"
+            return f"{done} → {step}".lstrip()
+    return f"{done}, not resolved: {incident['detail']}" if done and not incident["progress"] else ""
+
+
+def _without_commands(hint: str, remedies: Sequence[Item]) -> str:
+    """Return the hint without the clauses whose commands stand above it as remedies."""
+    commands = [f"`{remedy['command']}`" for remedy in remedies]
+    return "; ".join(clause for clause in hint.split("; ") if not any(command in clause for command in commands))
 
 
 def _mark(incident: Item) -> tuple[str, str]:
@@ -147,6 +156,13 @@ def _keyed(incident: Item) -> list[tuple[str, Item]]:
 def remedy_actions(incident: Item) -> list[Action]:
     keyed = enumerate(_keyed(incident), 1)
     return [_remedy_action(f"causes.remedy-{number}", key, remedy) for number, (key, remedy) in keyed]
+
+
+def _copy_remedy(dashboard: Dashboard, items: Sequence[Item]) -> None:
+    dashboard.copy(dashboard.store.advice(_keyed(items[0])[0][1]["command"]))
+
+
+_COPY_REMEDY: Final = Action("causes.copy", "Copy the first command", _copy_remedy, "c", ONE)
 
 
 def skip_actions(store: ReadingStore, topic: str, partition: int, offset: int) -> list[Action]:
@@ -217,7 +233,10 @@ class CausesView(ResourceView):
         return title_cells(self.store)
 
     def actions_for(self, item: Item | None) -> Sequence[Action]:
-        return () if item is None else [*remedy_actions(item), *mute_actions(item)]
+        if item is None:
+            return ()
+        remedies = remedy_actions(item)
+        return [*remedies, *mute_actions(item), *([_COPY_REMEDY] if remedies else ())]
 
     def faulty(self, item: Item) -> bool:
         return _role(item) != MUTED
@@ -228,14 +247,14 @@ class CausesView(ResourceView):
         if state != ACTIVE:
             outcome = _resolution(item) if state == RESOLVED else item["progress"]
             lines = [[(outcome, _role(item))], [(f"last reported: {item['detail']}", MUTED)]]
-        elif item["hint"]:
-            lines.append([(self.store.advice(item["hint"]), "")])
         ended = (remedy for remedy in item["remedies"] if remedy.get("is_done") and not remedy["is_offered"])
-        lines += [[(f"{'':6}[x] {remedy['label']}", GOOD)] for remedy in ended]
+        lines += [[(f"{_DONE:7}{remedy['label']}", GOOD)] for remedy in ended]
         for key, remedy in _keyed(item):
-            box = "[x]" if remedy.get("is_done") else "[ ]" if remedy["change"] else ""
-            command = self.store.advice(remedy["command"])
-            lines.append([(f"{key:6}", KEY), (f"{box:4}{remedy['label']}", STRONG), (f"  {command}", MUTED)])
+            lead = (f"{_DONE:7}", GOOD) if remedy.get("is_done") else (f"{key or 'a':7}", KEY)
+            lines.append([lead, (remedy["label"], STRONG)])
+            lines += wrapped([(f"{'':7}$ {self.store.shown_command(remedy['command'])}", MUTED)], width, indent=9)
+        if state == ACTIVE and item["hint"]:
+            lines.append([(self.store.shown_command(_without_commands(item["hint"], item["remedies"])), "")])
         if state == ACTIVE and (effects := item["effects"]):
             lines += [(), [(f"Effects ({len(effects):,})", MUTED)]]
             lines += [[(f"· {effect}", "")] for effect in effects[:_EFFECTS_SHOWN]]

@@ -167,7 +167,7 @@ class GroupsView(ResourceView):
             return Detail(item["name"], lines or [[("reading the lag…", MUTED)]])
         kind = f"{group['type']} group, " if group["type"] in ("share", "streams") else ""
         title = f"{item['name']}  {kind}{group['state']}, {counted(group['member_count'], 'member')}"
-        lines += verdict_lines(group, width, self.store.advice)
+        lines += verdict_lines(group, width, self.store.shown_command)
         return Detail(title, lines, lag_tables(self.store, group))
 
     def charts(self, item: Item) -> ChartSet:

@@ -136,7 +136,7 @@ class LagView(ReadView):
             fields += [(label, item[field]) for label, field in texts.items() if item[field]]
         return Detail(
             f"{item['topic']}:{item['partition']}",
-            [*verdict_lines(item, width, self.store.advice), *field_lines(fields, width)],
+            [*verdict_lines(item, width, self.store.shown_command), *field_lines(fields, width)],
         )
 
     def charts(self, item: Item) -> ChartSet:

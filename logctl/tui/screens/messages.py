@@ -309,6 +309,8 @@ class Messages(TopicPage):
         self.browsing: TopicBrowsing | None = None
         self.width = 80
         """Of the table."""
+        self.pending_key = ""
+        """Is pressed once the first page is read, because a new record takes the format of the last record."""
 
     @property
     def fields(self) -> Sequence[str]:

@@ -104,6 +104,7 @@ class Overview(ResourceView):
     title = "Overview"
     framed = False
     has_charts = True
+    filter_refusal = "not on the overview; press 2 for topics, or 3 for groups"
     actions = (_EXPLAIN, _NEXT_PANEL)
     _usual_group: str | None = None
 
@@ -147,7 +148,7 @@ class Overview(ResourceView):
 
         panels = OverviewPanels(
             TablePanel(
-                self._causes_title, lambda width: self.columns(), self.items, lambda: "checking…", True, self.faulty
+                self._causes_title, lambda width: self.columns(), self.items, self.store.waiting_text, True, self.faulty
             ),
             table("Brokers", HEALTH, self._broker_columns, self._brokers, "brokers not recorded")._replace(
                 title=self._brokers_title, counts_hidden=True

@@ -101,7 +101,7 @@ class QuotasView(OptionalView):
 
     def columns(self) -> Sequence[TableColumn]:
         name, *limits = super().columns()
-        return [name, *map(self._with_use, limits)]
+        return [name._replace(least=28), *map(self._with_use, limits)]
 
     def _with_use(self, column: TableColumn) -> TableColumn:
         key = LIMIT_OF_COLUMN[column.title]

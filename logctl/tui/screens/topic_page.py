@@ -154,7 +154,7 @@ def _figures(item: Item, role: str) -> list[Sequence[Span]]:
         (item["records_per_s"], [(rate_count_text(item["records_per_s"]), role)]),
         (retention, [(label, MUTED), (retention or "", role)]),
         (
-            None if item["records_per_s"] else item.get("last_write_ms"),
+            item.get("last_write_ms") if item["records_per_s"] == 0 else None,
             [("written ", MUTED), (last_write_text(item), role)],
         ),
     ]

@@ -16,7 +16,7 @@ from logctl.admin.topics.service_topics import is_service_state
 from logctl.admin.topics.usage_listing import last_write_text, retained_ms
 from logctl.common.errors import AccessDenied
 from logctl.tui.charts.drawing import ChartSet
-from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
+from logctl.tui.control.actions import ONE, Action, Dashboard, changes, names, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, TOPICS, read_rows, reasons
 from logctl.tui.panes.parts import packed_fields
@@ -89,7 +89,7 @@ def _rate_text(figures: Item) -> str:
     return NOT_READ if is_coming else rate_count_text(figures["records_per_s"])
 
 
-_RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=5)
+_RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=2)
 _RATE: Final = frequency("WRITES", "records_per_s", spare=3)._replace(cell=_rate_text)
 _LAST_WRITE: Final = Column("LAST-WRITE", last_write_text)
 _RETENTION: Final = Column("RETENTION", _retention, value=retained_ms, spare=5, unit="ms")
@@ -113,6 +113,14 @@ def _to_empty(items: Sequence[Item]) -> Mapping[str, Any]:
     return {**names("topics")(items), "to_latest": True}
 
 
+def _write_record(dashboard: Dashboard, items: Sequence[Item]) -> None:
+    from logctl.tui.screens.messages import Messages
+
+    dashboard.open("messages", items[0]["name"])
+    if isinstance(dashboard.view, Messages):
+        dashboard.view.pending_key = "n"
+
+
 class Topics(ResourceView):
     name = "topics"
     title = "Topics"
@@ -120,6 +128,7 @@ class Topics(ResourceView):
     actions = (
         opens("topics.messages", "Records", "messages", "enter|m"),
         changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
+        Action("topics.write", "Write a record", _write_record, "", ONE, ("record", "produce")),
         opens("topics.readers", "Readers", "readers", "l"),
         opens("topics.clients", "Clients", "clients", "W"),
         changes("topics.move", "Move", ("reassign", "execute"), names("topic"), "M"),
@@ -135,7 +144,8 @@ class Topics(ResourceView):
         opens("topics.configs", "Settings", "configs", "s"),
         opens("topics.acls", "ACLs", "topic-acls"),
         opens_row("topics.sql", "SQL query", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
-        changes("topics.clone", "Clone", ("topic", "clone"), lambda items: {"source": items[0]["name"]}, "K", ONE),
+        changes("topics.clone", "Clone", ("topic", "clone"),
+                lambda items: {"source": items[0]["name"], "target": None}, "K", ONE),
         changes("topics.copy-records", "Copy records", ("record", "copy"),
                 lambda items: {"source": items[0]["name"], "target": None, "to_origin": False, "create": False,
                                "start": None, "stop": None, "group": None}, "", ONE),
@@ -166,11 +176,11 @@ class Topics(ResourceView):
         return [
             name,
             partitions._replace(spare=2),
-            replication._replace(spare=4),
+            replication._replace(spare=2),
             size._replace(spare=1),
             on_disk._replace(spare=8),
             *(figure(column, self.store, _FIGURES, missing=NOT_READ) for column in (_RECORDS, _RATE)),
-            *topic_rate_columns(self.store, (2, 4)),
+            *topic_rate_columns(self.store, (4, 5)),
             figure(_RETENTION, self.store, _FIGURES, missing=NOT_READ)._replace(least=10),
             TableColumn(
                 "READERS",

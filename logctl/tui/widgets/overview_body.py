@@ -110,7 +110,7 @@ class _Table(ItemTable):
 class OverviewBody(Vertical):
     def __init__(self, panels: OverviewPanels, view: ResourceView) -> None:
         super().__init__(classes="live")
-        self._panels = panels
+        self._panels, self._view = panels, view
         self._charts = ChartsView(view)
         causes, *others = self._tables = [
             _Table(panels.causes, "table"),
@@ -126,9 +126,16 @@ class OverviewBody(Vertical):
     def on_resize(self) -> None:
         self.refresh_from_store()
 
+    def _has_readings(self) -> bool:
+        """Whether any source has answered or failed."""
+        readings = (self._view.store.reading(source.name) for source in self._view.sources())
+        return any(reading.value is not None or reading.error is not None for reading in readings)
+
     def refresh_from_store(self) -> None:
         causes, brokers, topics, groups = (len(panel.items()) for panel in self._panels[:4])
         heights = panel_heights(self.size.height, causes, brokers, topics and max(topics, groups))
+        if not self._has_readings():
+            heights = PanelHeights(self.size.height, 0, 0, 0, 0)  # one panel says what is being waited for
         if heights != self._heights and self.size.height:
             self._heights = heights
             self._charts.set_class(heights.charts >= FRAMED_FROM_LINES, "titled")

@@ -48,6 +48,8 @@ def problem_title(incident: Item, now_s: float, width: int | None = None) -> str
     elif state_of(incident) == ACTIVE:
         extent = f", {incident['extent_text']}" if incident.get("extent_text") else ""
         age = _age_text(incident, now_s * 1000)
+    else:
+        period = f"{state_of(incident)}: "
     if width is None:
         return period + title + age + extent
     name = neutral(incident["subject"].partition(" ")[2])

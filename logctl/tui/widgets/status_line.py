@@ -1,4 +1,4 @@
-"""The last line of the screen: the key hints, or a notice in their place for some seconds."""
+"""The last line of the screen: the key hints, or a notice in their place, for some seconds per line."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from logctl.tui.widgets.columns import ALERT, STRONG
-from logctl.tui.widgets.lines_view import ClickableLine, ClickTarget
+from logctl.tui.widgets.lines_view import ClickableLine
+from logctl.tui.widgets.styled import wrapped
 
 _NOTICE_S: Final = 6.0
 
@@ -29,11 +30,14 @@ class StatusLine(ClickableLine):
 
     def show_notice(self, notice: StatusNotice) -> None:
         self.notice = notice
-        self.show_targets([ClickTarget([(notice.text, ALERT if notice.is_error else STRONG)])])
-        self.app.set_timer(_NOTICE_S, lambda: self.clear_notice(notice))
+        self.show_targets(())
+        lines = wrapped([(notice.text, ALERT if notice.is_error else STRONG)], max(1, self.app.size.width - 2))
+        self.styles.height = height = max(1, min(len(lines), self.app.size.height // 3))
+        self.show(lines)
+        self.app.set_timer(_NOTICE_S * height, lambda: self.clear_notice(notice))
 
     def clear_notice(self, only: StatusNotice | None = None) -> None:
         """Remove the notice; with `only`, not a notice that has replaced that one."""
         if self.notice is not None and only in (None, self.notice):
-            self.notice = None
+            self.notice, self.styles.height = None, 1
             self._on_cleared()

@@ -145,6 +145,11 @@ def bar(share: float, width: int, role: str = ACCENT) -> Line:
     return bar_spans(bar_text(share, width), role)[:2]
 
 
+def key_label(key: str) -> str:
+    """Return a key as a hint shows it. A capital that many fonts confuse with another key is spelt out."""
+    return {"left": "←", "right": "→", "L": "shift+l", "I": "shift+i"}.get(key, key)
+
+
 def key_hints(hints: Iterable[tuple[str, str]]) -> Line:
     """Keys with their labels: 'enter review  esc cancel'."""
     spans = [span for key, label in hints for span in (_GAP, (key, KEY), (f" {label}", ""))]

@@ -15,6 +15,8 @@ def numbered_tabs(active: int, width: int) -> list[Line]:
     if sum(map(width_of, roomy)) <= width:
         return roomy
     tabs = [_tab(number, tab.label, active, "") for number, tab in enumerate(TABS)]
+    if sum(map(width_of, tabs)) > width:
+        tabs[0] = _tab(0, "Home", active, "")  # with this label, all tabs fit in 80 columns
     for number in reversed(range(len(TABS))):
         if number != active and sum(map(width_of, tabs)) > width:
             tabs[number] = _tab(number, "…" if number == len(TABS) - 1 else "", active, "")

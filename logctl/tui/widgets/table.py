@@ -94,6 +94,7 @@ class ItemTable(ScrollView, can_focus=True):
         self._shows_cursor = True
         self._notice: Sequence[Line] = ()
         self._wanted_name: str | None = None
+        self._waits = False
         self._columns = tuple(columns)
         self._items: Sequence[Item] = ()
         self._shown: Sequence[Item] = ()
@@ -301,7 +302,7 @@ class ItemTable(ScrollView, can_focus=True):
         self._forget_cells()
         self._follow_cursor(from_top=is_new_order or self.is_loading or not self._shows_cursor)
         if self._wanted_name is not None and items:
-            self.go_to_name(self._wanted_name)
+            self.go_to_name(self._wanted_name, waits=self._waits)
         if len(self._rows) != count_before:
             self.virtual_size = Size(self.size.width, len(self._rows) + self._title_lines)
         self._repaint()
@@ -341,7 +342,7 @@ class ItemTable(ScrollView, can_focus=True):
         """Put the cursor on the item of that number, counted from 0; negative: the last."""
         if not self._shown:
             return
-        self._placed, self._left_item = True, None
+        self._placed, self._left_item, self._wanted_name = True, None, None
         self._next.pop(self._cursor, None)
         self._cursor = max(0, min(line, len(self._rows) - 1))
         self._next.pop(self._cursor, None)
@@ -349,9 +350,10 @@ class ItemTable(ScrollView, can_focus=True):
         self._scroll_to_cursor()
         self._refresh_changed_lines()
 
-    def go_to_name(self, name: str) -> None:
-        """Put the cursor on the item of that name, if it is there; in an empty table, once the rows arrive."""
-        self._wanted_name = None if self._shown else name
+    def go_to_name(self, name: str, *, waits: bool = False) -> None:
+        """Put the cursor on the item of that name, if it is there; in an empty table, once the rows arrive. `waits`:
+        also once later rows have the item, unless the cursor is moved first."""
+        self._wanted_name, self._waits = name if waits or not self._shown else None, waits
         if self._open_folders is not None and name not in self._tree:
             texts = [self._columns[0].text(item) for item in self._shown if item["name"] == name]
             self._open_folders |= {text[:end] for text in texts for end in range(len(text))}

@@ -45,7 +45,7 @@ def lag_state(item: Item) -> str | None:
     return "keeping up" if word == "ok" else word and word.replace("-", " ")
 
 
-def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[Line]:
+def verdict_lines(item: Item, width: int, shown_command: Callable[[str], str]) -> list[Line]:
     """The whole reason of the verdict on a group or a partition, the rates, and the remedy."""
     state = (lag_state(item) or "lag not assessed yet").capitalize()
     lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
@@ -62,5 +62,5 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
         "catches up": catch_up not in (None, "-") and state_of(item) != "catching-up" and str(catch_up),
     }
     fields = [(label, (str(text), "")) for label, text in figures.items() if text]
-    remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []
+    remedy = wrapped([("remedy ", MUTED), (shown_command(item["remedy"]), "")], width) if item.get("remedy") else []
     return [*lines, *packed_fields(fields, width), *remedy]

@@ -217,5 +217,5 @@ def _notice(view: ResourceView, table: ItemTable) -> Sequence[Line]:
     if table.total:
         return [[("no row matches the filter; esc clears the filter", MUTED)]]
     if sources and view.store.age_s(sources[0].name) is None:
-        return [[("reading…", MUTED)]]
+        return [[(view.store.waiting_text(), MUTED)]]
     return [[(view.store.notices.get(view.name) or view.notice(), "")]]

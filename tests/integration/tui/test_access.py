@@ -71,7 +71,7 @@ def test_the_quota_form_of_a_group_or_topic_offers_the_client_ids_of_its_consume
             with dashboard(node.address, view, size=SMALL) as dash:
                 dash.wait_for(row)
                 dash.press("L")
-                dash.wait_for("consumers: invoicer")
+                assert "invoicer" in dash.wait_for("1 running, listed below")
                 dash.press("i", "tab")
                 dash.wait_for("--client invoicer")
     finally:

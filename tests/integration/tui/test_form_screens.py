@@ -243,7 +243,7 @@ def test_a_switch_takes_space_y_and_n_and_further_fields_open_on_request(node, r
             wait("orders --if-exists")
         dash.burst("ctrl+o", "x", "shift+tab", "n")
         dash.wait_for("Internal")
-        dash.wait_for("delete orders --topic x -b")
+        dash.wait_for("delete orders --topic x ")
 
 
 def test_a_change_is_made_with_the_mouse_alone(node, run):

@@ -132,7 +132,7 @@ def test_the_cursor_stops_at_each_mark_and_leaves_at_the_present():
 
 def test_the_change_at_the_onset_is_listed_before_newer_changes():
     marks = [TimeMark(NOON_S, CHANGE, "quota"), TimeMark(NOON_S + 9, ONSET, "lag"), TimeMark(NOON_S + 500, CHANGE, "")]
-    assert texts(mark_lines(marks, None, 60, 2)) == ["◆ 12:00:00Z quota", "▲~12:00:09Z lag  and 1 more mark"]
+    assert texts(mark_lines(marks, None, 60, 2)) == ["◆ 12:00:00Z quota", "▲ 12:00:09Z lag  and 1 more mark"]
 
 
 def test_a_burst_just_before_the_first_own_read_keeps_its_records():
@@ -150,7 +150,7 @@ def test_repeated_stops_and_other_changes_do_not_hide_the_quota():
     assert texts(mark_lines(marks, None, 80, 3)) == [
         "◆ 12:00:00Z limit a, by ana",
         "S 12:00:04Z stalled (first of 20)",
-        "▲~12:00:05Z lag began to grow  and 2 more marks",
+        "▲ 12:00:05Z lag began to grow about then  and 2 more marks",
     ]
     chart = Chart("Lag", RECORDS, [Curve(Series([NOON_S + 600], [1]), "lag")])
     assert "◆▲" in texts(chart.lines(TimeWindow(), marks, 40, 5))[-1]

@@ -54,7 +54,7 @@ def named(takes):
     return [name for name, action in ACTIONS.items() if action.takes == takes and action.changes]
 
 
-@pytest.mark.parametrize("name", named(SOME))
+@pytest.mark.parametrize("name", [name for name in named(SOME) if name != "acls.revoke"])  # has no form
 def test_all_marked_rows_reach_one_request(name):
     app = performed(ACTIONS[name], [row(701), row(702)])
     app.change.assert_called_once()

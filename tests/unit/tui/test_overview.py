@@ -348,7 +348,7 @@ def test_enter_starts_the_step_that_the_row_shows(store):
     limit = change_remedy("limit", "config set", topic=["orders"], settings={"retention.ms": "1m"})
     remedies = [done | {"is_done": True, "is_offered": False}, read_remedy("show", ["logdir", "list"]), limit]
     incident, view = DOWN | {"remedies": remedies, "progress": "", "detail": "the reason"}, Overview(store)
-    assert view.columns()[-1].text(incident) == "[x] [ ] enter: limit"
+    assert view.columns()[-1].text(incident) == "1 step done → limit"
     assert [(action.key, action.title) for action in view.actions_for(incident)[:2]] == [
         ("enter", "limit"),
         ("h", "show"),

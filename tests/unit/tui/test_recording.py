@@ -266,7 +266,7 @@ def test_every_view_opens_on_a_recording(recorded):
         for name in VIEWS:
             dash.burst(":", *(f"{name} orders" if view_class(name).needs else name), "enter")
             wait_until(lambda name=name: dash.app.view.name == name, f"the view {name}")
-            dash.wait_for(view_class(name).title)
+            dash.wait_for("Busiest topics" if name == "overview" else view_class(name).title)
             assert "recorded" in dash.text()
     finally:
         dash.stop()

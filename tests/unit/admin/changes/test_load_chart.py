@@ -14,7 +14,7 @@ def load(broker, before, after, rate=1 << 20):
 
 def test_three_measures_fit_a_preview_of_80_columns_in_ascii():
     assert load_chart([load(1, 80, 50), load(2, 20, 50)], 75, True) == [
-        "BROKER  DISK                 WRITES MiB/s           LED TRAFFIC MiB/s",
+        "BROKER  DISK                 WRITES MiB/s           AS LEADER MiB/s",
         "     1  ####---.. 80% > 50%  ######--- 80.0 > 50.0  ######--- 80.0 > 50.0",
         "     2  ##++..... 20% > 50%  ##++++... 20.0 > 50.0  ##++++... 20.0 > 50.0",
         "# stays  + added  - removed",
