@@ -259,7 +259,10 @@ def _foreign_schemas(session: Session, source: Session, schemas: set[int | UUID]
             fault = "for which the target's registry has another schema or none"
     if suspects:
         message = f"the records have schema {with_noun('id', suspects)} of the source's registry, {fault}"
-        advice = "consumers must use the source's registry, or get its schemas by `logctl schema export` and `import`"
+        advice = (
+            "consumers must use the source's registry, or get its schemas by `logctl schema export` and `import`; if "
+            "the ids are taken, export with `record consume --decode`, and load with `record produce --json --encode`"
+        )
         yield warning("foreign-schema-ids", message, advice, ids=list(map(str, suspects)))
 
 

@@ -16,12 +16,12 @@ from logctl.admin.copying.checks import existing_topics
 from logctl.admin.copying.origins import RecordOrigin, origin_of
 from logctl.admin.copying.progress import read_progress
 from logctl.admin.copying.source import examined, record_selection
-from logctl.admin.journal.cluster_plans import plans_in
+from logctl.admin.journal.cluster_plans import plans_in, readable_plans
 from logctl.admin.journal.journal import Journal
 from logctl.common.errors import AccessDenied
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.snapshot import Topic
+    from logctl.admin.changes.snapshot import Resource, Topic
     from logctl.wire.records import Record
 
 
@@ -63,6 +63,18 @@ def _earlier_copy(
         target_ids={name: topic_id for name, topic_id in progress.target_ids.items() if target in (None, name)},
     )
     return copy if copy["spans"] else None
+
+
+def colleagues_copies(session: Session, resource: Resource) -> list[str]:
+    """Return 'ID of USER' for the copies of this resource that began on other machines, the newest first. The shared
+    journal has neither their offsets nor their filters, which can quote personal data."""
+    return [
+        f"{record.plan_id} of {record.by}"
+        for record in reversed(list(readable_plans(session.cluster)))
+        if record.is_foreign
+        and record.steps
+        and any((change["kind"], change["name"]) == resource for change in record.document["changes"])
+    ]
 
 
 def _topic_ids(session: Session, names: set[str]) -> dict[str, str]:
