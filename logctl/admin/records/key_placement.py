@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.record_settings import configured_partitioner
 from logctl.admin.listings.wording import counted
-from logctl.admin.records.placement_rule import KeyLayout, Placement, choose_placement, placement_doubt
+from logctl.admin.records.decoding import is_text
+from logctl.admin.records.placement_rule import KeyLayout, KeySample, Placement, choose_placement, placement_doubt
 from logctl.admin.records.placement_rule import PartitionerChoice as PartitionerChoice
 from logctl.client.admin.configs import topic_configs
 from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
@@ -59,6 +60,19 @@ def unreached_warning(topic: str, unreached: Mapping[bytes, Collection[int]], ke
         f"topic {topic} has values of {counted(len(unreached), 'key')} in partitions that get no tombstone: "
         f"{'; '.join(places)}{more}; give no partition to delete a key in every partition"
     )
+
+
+def text_key_warning(topic: str, key: bytes, sample: KeySample) -> str:
+    """Return the warning for a key of text in a topic whose sampled keys are all binary; otherwise ''."""
+    present = {own for own, _ in sample}
+    if not present or not is_text(key, len(key)) or any(is_text(own, len(own)) for own in present):
+        return ""
+    sizes = {len(own) for own in present}
+    if sizes == {8} or sizes == {4}:
+        advice = f"for Java's numbers, give --key-format {'long' if sizes == {8} else 'int'}"
+    else:
+        advice = "give --encode-key for keys with a schema, or else --key-format"
+    return f"topic {topic} has binary keys, but the key {quoted_key(key)} is written as text; {advice}"
 
 
 def quoted_key(key: bytes) -> str:

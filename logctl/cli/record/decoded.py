@@ -2,6 +2,7 @@
 
 A key or value that cannot be decoded is reported with its partition and offset, also when a filter leaves its record
 out. With filters or several topics, plain text that --decode meets is reported once per topic.
+Beyond a topic's first warnings, such records are only counted.
 A record that cannot be examined is not printed, so a group stops before that record unless it may be skipped.
 """
 
@@ -9,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.listings.wording import counted
@@ -30,6 +31,8 @@ if TYPE_CHECKING:
     from logctl.admin.records.browse import Record
     from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 
+_WARNINGS_MAX: Final = 20
+
 
 class ReportedSelection:
     """`group`: the group that moves past the records that are read. It stops before a record that cannot be examined,
@@ -49,6 +52,8 @@ class ReportedSelection:
         self._doubts: list[tuple[int, str]] = []
         """The offset and the reason of each unexamined record since the last event."""
         self._failures = 0
+        self._warned = Counter[str]()
+        """The undecodable keys and values, by topic."""
         self._has_warned_of_binary = False
         self._reads_several_topics = False
         self._plain_topics: set[str] = set()
@@ -129,7 +134,9 @@ class ReportedSelection:
         for offset, part, reason, is_plain in found:
             place = f"partition {event.partition}, offset {offset}"
             if not is_plain:
-                warnings.append(f"topic {event.topic}, {place}: the {part} was not decoded: {reason}")
+                self._warned[event.topic] += 1
+                if self._warned[event.topic] <= _WARNINGS_MAX:
+                    warnings.append(f"topic {event.topic}, {place}: the {part} was not decoded: {reason}")
             elif event.topic not in self._plain_topics:
                 self._plain_topics.add(event.topic)
                 warnings.append(

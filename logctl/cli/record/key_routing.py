@@ -22,6 +22,7 @@ from logctl.admin.records import key_placement
 from logctl.admin.records.key_placement import NAMED_MAX
 from logctl.admin.records.placement_rule import (
     KeyLayout,
+    KeySample,
     PartitionerChoice,
     Placement,
     choose_placement,
@@ -79,6 +80,7 @@ class KeyRouter:
         self._keeps_partitions: bool | None = None
         """None until the lines that carry partitions have been sampled."""
         self._has_partitioner = False
+        self._has_seen_key = False
         self._moved = 0
         self._first_partitions: dict[int, int] = {}
         """Python's hash of a key -> the partition in the key's first line."""
@@ -97,12 +99,14 @@ class KeyRouter:
         return bool(self._held or self._sample)
 
     @cached_property
+    def _sampled_keys(self) -> KeySample:
+        self._producer.flush()  # a request that times out would close the connection of a batch on its way
+        return key_placement.newest_keys(self._cluster, self._producer.topic)
+
+    @cached_property
     def _target(self) -> KeyLayout:
-        producer = self._producer
-        if (count := key_placement.partition_count(self._cluster, producer.topic)) < 2:
-            return KeyLayout((), 1)
-        producer.flush()  # a request that times out would close the connection of a batch on its way
-        return key_placement.topic_layout(self._cluster, producer.topic, count)
+        count = key_placement.partition_count(self._cluster, self._producer.topic)
+        return KeyLayout(self._sampled_keys, count) if count > 1 else KeyLayout((), 1)
 
     @cached_property
     def _searches(self) -> bool:
@@ -115,6 +119,8 @@ class KeyRouter:
 
     def add_run(self, run: LineRun, partition: int | None) -> None:
         records, first_line = run
+        if not self._has_seen_key:
+            self._check_first_key(next(filter(None, records.keys), None))
         if self._held or (any(records.keys) and None in records.values and self._searches):
             for line, (key, value) in enumerate(zip(records.keys, records.values, strict=True), first_line):
                 self.add(NewRecord(key, value, records.headers, records.timestamp), line, partition)
@@ -126,6 +132,8 @@ class KeyRouter:
 
     def add(self, record: NewRecord, line: int, partition: int | None, carried: int | None = None) -> None:
         """Take a record. `partition` is that of --partition, and `carried` that of the record's line."""
+        if not self._has_seen_key:
+            self._check_first_key(record.key)
         if self._as_new:
             record, carried = record._replace(timestamp=NO_TIMESTAMP), None if record.key is None else carried
         if partition is not None or (carried is None and not self._sample):
@@ -139,6 +147,13 @@ class KeyRouter:
             self._sample_bytes += record_bytes(record) + _RECORD_OVERHEAD_BYTES
             if self._sample_bytes >= _SAMPLE_BYTES or self._sample_time.expired:
                 self._release_sample()
+
+    def _check_first_key(self, key: bytes | None) -> None:
+        if key:
+            self._has_seen_key = True
+            if warning := key_placement.text_key_warning(self._producer.topic, key, self._sampled_keys):
+                self._progress.clear()
+                output.warn(warning)
 
     def _release_sample(self) -> None:
         """Decide whether lines keep their partitions, and hand over the sampled records."""

@@ -35,14 +35,23 @@ class LoadChecks:
         self._first_source = self._first_source or source
         if source not in ("", self._first_source):
             self._warn_once("topics", _merged_topics_warning(self._topic, self._first_source, source))
-        if source not in ("", self._topic) and encoded.record.headers and "dead-letter" not in self._warned:
+        if source and encoded.record.headers and "dead-letter" not in self._warned:
             self._check_dead_letter(encoded, source, line)
         return encoded
 
     def _check_dead_letter(self, parsed: Parsed, source: str, line: int) -> None:
         key, value, headers = parsed.record.key, parsed.record.value, parsed.record.headers
         origin = origin_of(Record(0, 0, key, value, headers))
-        if isinstance(origin, RecordOrigin) and origin.topic == self._topic:
+        if not isinstance(origin, RecordOrigin):
+            return
+        if source == self._topic != origin.topic:
+            self._warn_once(
+                "dead-letter",
+                f"line {line} is a dead letter of topic {source}, where the uncorrected record stays; a redrive that "
+                "has not passed that record sends both, unless a filter such as --search 'not $.FIELD = OLD' leaves "
+                "it out",
+            )
+        elif source != self._topic == origin.topic:
             self._warn_once(
                 "dead-letter",
                 f"line {line} is a dead letter, and keeps the headers about its failure, which can shorten its "

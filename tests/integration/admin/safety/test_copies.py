@@ -182,8 +182,23 @@ def test_the_rest_after_a_filtered_copy_moves_the_group(logctl, fill, copied):
 def test_a_loaded_dead_letter_warns_of_its_bookkeeping(logctl, fill, tmp_path):
     fill([Stored(0, None, b"1", [("kafka_dlt-original-topic", f"{logctl.topic}-out".encode())])])
     (path := tmp_path / "letter.json").write_text(logctl("record consume @ -o json").out)
-    assert "is a dead letter" in logctl(f"record produce @-out {path} --json").err
-    assert "is a dead letter" not in logctl(f"record produce @ {path} --json").err
+    assert "keeps the headers about its failure" in logctl(f"record produce @-out {path} --json").err
+    assert "the uncorrected record stays" in logctl(f"record produce @ {path} --json").err
+
+
+@pytest.mark.parametrize("load", ["-k 7 --value new", "--csv {path} --key-column id"])
+def test_a_key_of_text_among_binary_keys_gets_a_warning(logctl, tmp_path, load):
+    (path := tmp_path / "rows.csv").write_text("id,name\n7,Ann\n")
+    logctl("record produce @ -k 7 --key-format long --value old")
+    line = f"record produce @ {load.format(path=path)}"
+    assert "binary keys" not in logctl(f"{line} --key-format long").err
+    assert "give --key-format long" in logctl(line).err
+
+
+def test_undecodable_records_beyond_the_first_are_only_counted(logctl, fill):
+    fill(numbered(50))
+    printed = logctl("record consume @ --key-format long -c", 4).err
+    assert (printed.count("was not decoded"), "50 records could not be decoded" in printed) == (20, True)
 
 
 def test_a_mask_covers_quoted_json_and_an_export_without_masks_warns(logctl, fill):
