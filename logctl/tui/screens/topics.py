@@ -145,7 +145,7 @@ class Topics(ResourceView):
         opens("topics.acls", "ACLs", "topic-acls"),
         opens_row("topics.sql", "SQL query", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
         changes("topics.clone", "Clone", ("topic", "clone"),
-                lambda items: {"source": items[0]["name"], "target": None}, "K", ONE),
+                lambda items: {"source": items[0]["name"], "target": items[0]["name"] + "-copy"}, "K", ONE),
         changes("topics.copy-records", "Copy records", ("record", "copy"),
                 lambda items: {"source": items[0]["name"], "target": None, "to_origin": False, "create": False,
                                "start": None, "stop": None, "group": None}, "", ONE),
