@@ -20,7 +20,7 @@ from logctl.admin.contexts.target import BACKUP_STORE_VARIABLE, ClusterTarget
 from logctl.admin.contexts.target_flags import command_for
 from logctl.admin.journal.shared_actions import AUTHOR_SAVES
 from logctl.admin.listings.units import size_text
-from logctl.admin.listings.wording import join_names
+from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.restoring.closing import (
     FAILED,
     RETRIED,
@@ -166,7 +166,7 @@ def save_first(session: Session, saved: SavedDeletion, deletion: RunningAction) 
 
 
 class _Saving:
-    """Saves a topic while producers write, closes the topic, and saves what they have written meanwhile."""
+    """Saves a topic while producers write, closes the topic, and saves the records and commits that came meanwhile."""
 
     def __init__(self, session: Session, saved: SavedDeletion) -> None:
         self._session, self._saved, self._name = session, saved, saved["name"]
@@ -188,11 +188,18 @@ class _Saving:
                 now = ranges(session.cluster, run.ranges, False, session.deadline)
                 if self._closed:
                     check_still_closed(session.cluster, self._closed, session.deadline)
-                if all(now[place].end <= end for place, (_, end) in run.ranges.items()):
+                is_written = any(now[place].end > end for place, (_, end) in run.ranges.items())
+                reading = run.source.moved_groups(name)
+                if not (is_written or reading):
                     break
-            else:
+            if is_written:
                 session.front_end.warn(
                     f"producers still write to topic {name}; their last records are not in the backup"
+                )
+            if reading:
+                session.front_end.warn(
+                    f"the last commits of {with_noun('group', reading)} are not in the backup; after a restore, "
+                    "the consumers read those records again, and an exactly-once application repeats their results"
                 )
         except Cancelled:
             raise

@@ -21,6 +21,7 @@ from logctl.admin.topics.seals import closing_of
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.cluster import denied_topics, unmanaged_team_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
 from logctl.client.admin.repartitions import purged_partitions
@@ -149,6 +150,20 @@ class BackupSource:
             failures = {name: failures[name] for name in sorted(failures.keys() - denied)}
         self.lacks_groups = bool(failures)
         self.failures += [f"the offsets of {name} are not saved: {error.message}" for name, error in failures.items()]
+
+    def moved_groups(self, name: str) -> list[str]:
+        """Return the saved groups of a topic that have committed other offsets since `read_groups`."""
+        groups = {group: saved for group, saved in self.topics[name]["groups"].items() if saved["type"] != SHARE}
+        self._deadline.renew()
+        present = fetch_offsets(self._cluster, sorted(groups), {}, self._deadline) if groups else {}
+        return [
+            group
+            for group, offsets in sorted(present.items())
+            if any(
+                (now := offsets.get((name, number))) and now.offset != offset
+                for number, offset, _ in groups[group]["offsets"]
+            )
+        ]
 
     def read_ranges(self, patience_s: float) -> tuple[dict[TopicPartition, Range], dict[TopicPartition, int]]:
         """Return the committed range of each partition, after a wait for the transactions that are open now, and the

@@ -4,7 +4,7 @@ import re
 from contextlib import closing
 
 import pytest
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 from support.change_laws.operator import Crash
 from support.clients.backups import write_transactions
 from support.clients.committed import Committed
@@ -13,7 +13,7 @@ from support.fakes.live_server import Client
 from support.waiting import wait_until
 
 from logctl.client.admin.offsets import commit_offsets
-from logctl.services.backup.admin import restore_run
+from logctl.services.backup.admin import create, restore_run
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 
 pytestmark = [pytest.mark.xdist_group("safety rules"), pytest.mark.usefixtures("brief_watches")]
@@ -137,3 +137,23 @@ def test_commit_metadata_is_copied_only_if_no_gap_follows_the_offset(logctl, tmp
             logctl.bootstrap, f"{logctl.topic}-{offset}"
         ).entries()  # librdkafka reads past the metadata
         assert (entry.committed_offset, entry.metadata or None) == restored
+
+
+@pytest.mark.parametrize("commits", [[2], [2, 3]])
+def test_a_deletion_saves_the_commits_that_arrive_while_it_saves(logctl, tmp_path, monkeypatch, commits):
+    def commit_later(run):
+        point = yield from events(run)
+        for offset in commits[len(points) :][:1]:
+            consumer.commit(offsets=[TopicPartition(logctl.topic, 0, offset)], asynchronous=False)
+        points.append(point)
+        return point
+
+    points, events = [], create.PointRun.events
+    logctl.write("abcd")
+    logctl("group reset @ --topic @:0 --to-offset 1 -y")
+    logctl(f"context add site -b {logctl.bootstrap} --backup-store {tmp_path}")
+    monkeypatch.setattr(create.PointRun, "events", commit_later)
+    with consumer_of(logctl) as consumer:
+        assert ("the last commits of group" in logctl("topic delete @ -y -C site").err) == (len(commits) == 2)
+        logctl("audit undo last -y -C site")
+        assert consumer.committed([TopicPartition(logctl.topic, 0)], 30)[0].offset == 2
