@@ -74,6 +74,7 @@ def start_folder(
             down = f"logctl down{local_nodes.data_flag(folder)}"
             options = _client_options(folder, ready.addresses, reporter)
             if carry_out is not None and layout is not None and layout.growing:
+                _announce_addresses([f"127.0.0.1:{member.port}" for member in layout.members], reporter)
                 _replicate(folder, layout, flags, options, reporter, offer)
             if flags.node_id is None:
                 reporter.note(f"next: logctl topic create NAME {options}; stop the nodes with `{down}`")
@@ -120,6 +121,20 @@ def _warn_of_losses(folder: Path, ports: Mapping[int, int], emptied: set[int], r
         reporter.warn(warning)
 
 
+def _announce_addresses(addresses: Sequence[str], reporter: Reporter) -> None:
+    """Update the contexts of a grown cluster. A client with one address cannot connect while that node is down."""
+    from logctl.admin.listings.wording import with_noun
+    from logctl.admin.nodes.secured_folder import complete_contexts
+
+    try:
+        updated = complete_contexts(addresses)
+    except UsageError as error:
+        updated = []
+        reporter.warn(f"the contexts did not get the new addresses: {error.message}")
+    done = f"; {with_noun('context', updated)} got these addresses" if updated else ""
+    reporter.note(f"give applications bootstrap.servers={','.join(addresses)}{done}")
+
+
 def _replicate(
     folder: Path, layout: ClusterLayout, flags: StartFlags, options: str, reporter: Reporter, offer: Offer | None
 ) -> None:
@@ -138,17 +153,36 @@ def _replicate(
             if not session.cluster.refresh(session.deadline, None).topics:
                 return
             if offer is not None and offer(session.renewed(), change.operation(arguments), flags.yes):
+                if len(layout.members) >= 3:
+                    _raise_min_isr(session, flags.yes, options, reporter, offer)
                 return
     except LogctlError as error:
         if isinstance(error, GateRefusal) and error.allowable:
             error.hint = ""  # names --allow, which `up` lacks
             command = change.command_line({**arguments, "allow": list(error.allowable)})
-            hint = f"replicate all topics despite the failed check: `{command} {options}`"
+            hint += f", once the check passes; or despite the failed check: `{command} {options}`"
         if flags.yes and flags.detach:
             error.hint = "; ".join(filter(None, (error.hint, f"the nodes run; to {hint}")))
             raise
         (reporter.note if isinstance(error, Declined) else reporter.warn)(error.message)
     reporter.note(f"existing topics, also internal topics, have no replica on the new nodes; {hint}")
+
+
+def _raise_min_isr(session: Session, yes: bool, options: str, reporter: Reporter, offer: Offer) -> None:
+    """Offer two in-sync replicas for the brokers' own topics that were created with a minimum of one."""
+    from logctl.admin.changes.registry import find
+    from logctl.admin.nodes.single_replicas import MIN_ISR, topics_with_minimum_of_one
+
+    if not (topics := topics_with_minimum_of_one(session.cluster)):
+        return
+    change, arguments = find("config", "set"), {"topic": topics, "settings": {MIN_ISR: "2"}}
+    try:
+        if offer(session.renewed(), change.operation(arguments), yes):
+            return
+    except LogctlError as error:
+        reporter.note(error.message)
+    command = f"{change.command_line(arguments)} {options}"
+    reporter.warn(f"one replica still suffices for writes to {', '.join(topics)}; run `{command}`")
 
 
 def give_votes(folder: Path, timeout_s: float, carry_out: CarryOut) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -58,7 +58,8 @@ def write_login(folder: Path, user: str, password: Secret) -> None:
 
 
 def save_context(folder: Path, addresses: Sequence[str]) -> None:
-    """Make the folder's context, or update its addresses and logins. Raises UsageError."""
+    """Make the folder's context, or update its addresses and logins. A context of that name which reached the folder's
+    nodes without a login gets the login. Raises UsageError."""
     from logctl.admin.contexts.contexts import Context, check_name, update_contexts
 
     name, path = check_name(folder.name), str(admin_properties(folder))
@@ -66,6 +67,8 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
 
     def saved(contexts: Contexts) -> Contexts:
         context = contexts.contexts.get(name, Context(name, command_config=path))
+        if _names_only(context, everywhere) and not (context.command_config or _has_security(context)):
+            context = context._replace(command_config=path)
         if not context.command_config or Path(context.command_config).resolve() != Path(path).resolve():
             raise UsageError(f"a context named {name} already exists for another cluster")
         # The folder may have been made anew, with another cluster id and without the services' logins.
@@ -74,6 +77,35 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
         return contexts.with_context(_with_logins(context, folder))._replace(current=contexts.current or name)
 
     update_contexts(saved)
+
+
+def _has_security(context: Context) -> bool:
+    return any(name.startswith(("security.", "sasl.", "ssl.")) for name in context.properties)
+
+
+def _names_only(context: Context, addresses: Collection[str]) -> bool:
+    """Return whether a context connects directly, and only to some of these addresses on this machine."""
+    if context.ssh or context.proxy or context.address_map or not context.bootstrap_servers:
+        return False
+    named = context.bootstrap_servers.replace("localhost:", "127.0.0.1:").split(",")
+    return all(address.strip() in addresses for address in named)
+
+
+def complete_contexts(addresses: Sequence[str]) -> list[str]:
+    """Give all addresses of a grown cluster to the contexts that have only some, and return their names. Raises
+    UsageError."""
+    from logctl.admin.contexts.contexts import there_are_some, update_contexts
+
+    def completed(contexts: Contexts) -> Contexts:
+        for context in list(contexts.contexts.values()):
+            if _names_only(context, addresses):
+                contexts = contexts.with_context(context._replace(bootstrap_servers=",".join(addresses)))
+        return contexts
+
+    if not there_are_some():
+        return []
+    before, after = update_contexts(completed)
+    return [name for name, context in after.contexts.items() if context != before.contexts[name]]
 
 
 def move_contexts(folder: Path, former: Path) -> None:

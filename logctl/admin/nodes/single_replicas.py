@@ -8,7 +8,8 @@ from typing import Final
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.listings.wording import join_names, with_noun
 from logctl.admin.nodes.cluster_view import look
-from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.client.admin.configs import topic_configs, topic_overrides
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.groups import list_broker_groups
 from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.deadline import Deadline
@@ -16,13 +17,21 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.common.system.shell_words import quote
 
+MIN_ISR: Final = "min.insync.replicas"
 _SHOWN: Final = 10
 _PATIENCE_S: Final = 10.0
+_COORDINATOR_TOPICS: Final = (TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC)
 
 
 def replication_arguments(node_count: int) -> dict[str, object]:
     """Return the arguments of `reassign execute` that replicate all topics of a grown cluster, and balance leaders."""
     return {"topic": ["*"], "replication_factor": {"*": str(min(node_count, 3))}, "leaders": True}
+
+
+def topics_with_minimum_of_one(cluster: Cluster) -> list[str]:
+    """Return the coordinators' topics that have min.insync.replicas=1 as a setting of their own."""
+    described, _ = topic_configs(cluster, _COORDINATOR_TOPICS, Deadline(_PATIENCE_S), [MIN_ISR])
+    return [name for name, configs in sorted(described.items()) if topic_overrides(configs).get(MIN_ISR) == "1"]
 
 
 def held_only_by(topics: Mapping[str, Topic], node_ids: Collection[int]) -> dict[str, list[int]]:

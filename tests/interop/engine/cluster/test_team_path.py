@@ -4,7 +4,7 @@ import shutil
 from collections import Counter
 
 import pytest
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 from support.clients.traffic import FOR_APACHE_LEADERS, PATIENCE_S, checked_traffic
 from support.clusters.apache import classpath, quick_environment
@@ -46,12 +46,15 @@ def test_every_acknowledged_record_reaches_apache_kafka(folder, tmp_path):
     folder.up("-c", "offsets.topic.num.partitions=2")
     folder.admin("topic", "create", "orders", "--partitions", 3, "--config", "retention.ms=30d")
     settings = {"bootstrap.servers": folder.address, "log_level": 0, **FOR_APACHE_LEADERS}
+    Producer({**settings, "transactional.id": "early"}).init_transactions(PATIENCE_S)
     with checked_traffic(settings, "orders") as traffic:
         folder.up("--nodes", 3, "-y", "--timeout", f"{PATIENCE_S}s")
         grown = AdminClient(settings).list_topics(timeout=PATIENCE_S)
         assert grown.topics.keys() >= {"orders", "__consumer_offsets"}
         assert {len(one.replicas) for topic in grown.topics.values() for one in topic.partitions.values()} == {3}
         assert {one.replicas[0] for one in grown.topics["orders"].partitions.values()} == {1, 2, 3}
+        admin = AdminClient(settings)
+        assert setting(admin, "topic", "__transaction_state", "min.insync.replicas") == "2"
 
         folder.manage("node", "restart", "--rolling", "-c", f"{STATIC}=false", "-y", *folder.target)
         run_staging_copy(folder, tmp_path / "staging", grown.cluster_id)

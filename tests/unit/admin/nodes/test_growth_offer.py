@@ -1,4 +1,4 @@
-"""What `up` says when a gate refuses the plan that replicates the topics of a grown cluster."""
+"""What `up` does for a grown or secured cluster: the plan that replicates its topics, and its contexts."""
 
 from __future__ import annotations
 
@@ -6,10 +6,11 @@ from unittest.mock import MagicMock, Mock
 
 import pytest
 
-from logctl.admin.contexts import session
+from logctl.admin.contexts import contexts, session
+from logctl.admin.contexts.contexts import Context
 from logctl.admin.moves.gates import ClosedGate, pass_gates
-from logctl.admin.nodes import local_start
-from logctl.common.errors import Declined
+from logctl.admin.nodes import local_start, secured_folder
+from logctl.common.errors import Declined, UsageError
 
 
 @pytest.mark.parametrize("detach", [True, False])
@@ -27,3 +28,28 @@ def test_the_override_is_an_option_of_the_printed_command(tmp_path, monkeypatch,
         said = error.hint
     assert "add --allow" not in said
     assert "--allow disk" in said.split("`")[-2]
+
+
+ADDRESSES = ["127.0.0.1:1", "127.0.0.1:2"]
+
+
+def add(context):
+    contexts.update_contexts(lambda known: known.with_context(context))
+
+
+def test_contexts_with_some_addresses_of_a_grown_cluster_get_all():
+    add(Context("own", "localhost:1"))
+    add(Context("other", "127.0.0.1:1,127.0.0.1:9"))
+    add(Context("tunnelled", "127.0.0.1:1", ssh="bastion"))
+    assert secured_folder.complete_contexts(ADDRESSES) == ["own"]
+    assert contexts.load().named("own").bootstrap_servers == "127.0.0.1:1,127.0.0.1:2"
+
+
+def test_the_context_of_a_folder_gets_the_login_when_its_nodes_are_secured(tmp_path):
+    add(Context("own", "127.0.0.1:1", backup_store="/backups"))
+    add(Context("other", "127.0.0.1:9"))
+    secured_folder.save_context(tmp_path / "own", ADDRESSES)
+    own = contexts.load().named("own")
+    assert (own.command_config, own.backup_store) == (str(tmp_path / "own/tls/admin.properties"), "/backups")
+    with pytest.raises(UsageError, match="another cluster"):
+        secured_folder.save_context(tmp_path / "other", ADDRESSES)
