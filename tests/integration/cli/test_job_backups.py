@@ -162,3 +162,36 @@ def test_the_next_job_finishes_a_deletion_whose_topic_is_closed(node, job, tmp_p
     (path := tmp_path / "shut.yaml").write_text("owner: shut\ntopics: [{name: shut.new}]")
     job("state", "apply", path, "--prune", "--on-drift", "keep", "-y")
     assert "shut.old" not in job("topic", "list").out
+
+
+def test_a_retried_record_from_before_the_deletion_does_not_pass_for_a_restore(job, store):
+    job.env[VARIABLE] = store
+    apply(job, "retry", "old")
+    job("record", "produce", "retry.old", stdin=b"a\n")
+    apply(job, "retry", "new")
+    job("record", "produce", "retry.old", "--timestamp", "1m", stdin=b"b\n")
+    (path := job.home.parent / "retry.yaml").write_text(path.read_text().replace(".new", ".old"))
+    [command] = printed_restores(job("state", "plan", path))
+    job(*command, "-y")
+    assert not printed_restores(job("state", "plan", path))
+
+
+@pytest.mark.parametrize("is_adopted", [False, True])
+@pytest.mark.parametrize("shape", ["partitions: 2", "configs: {retention.ms: 999999999}"])
+def test_the_restore_is_that_of_the_declared_topic_and_not_of_an_accidental_one(job, store, shape, is_adopted):
+    job.env[VARIABLE], name = store, f"twice{len(shape)}{int(is_adopted)}"
+    path, text = job.home.parent / f"{name}.yaml", f"owner: {name}\ntopics: [{{name: {name}.old, {shape}}}]"
+    path.write_text(text)
+    job("state", "apply", path, "-y")
+    job("record", "produce", f"{name}.old", stdin=b"a\n")
+    apply(job, name, "new")
+    job("record", "produce", f"{name}.old", stdin=b"b\nc\n")
+    job("topic", "delete", f"{name}.old", "-y")
+    if is_adopted:
+        job("record", "produce", f"{name}.old", stdin=b"d\n")
+    path.write_text(text)
+    result = job("state", "plan", path)
+    job(*printed_restores(result)[0], "-y")
+    assert sorted(job("record", "consume", f"{name}.old").out.split()) == ["a", "d"][: 1 + is_adopted]
+    assert "(2 records, 1 partition)" in " ".join((result.out + result.err).split())
+    assert not printed_restores(job("state", "plan", path))

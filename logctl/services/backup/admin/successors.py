@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from logctl.admin.listings.wording import counted
@@ -11,6 +11,7 @@ from logctl.services.backup.admin.saved_records import saved_batches, saved_reco
 from logctl.services.backup.model.points import Point, SavedTopic, extents_of
 from logctl.services.backup.model.selection import TopicSource, namesakes, used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
+from logctl.wire.records import Record
 
 ReplaceCommand = Callable[[TopicSource], str]
 """Returns the command line that restores a source with --replace."""
@@ -22,16 +23,20 @@ def record_count(topic: SavedTopic) -> int:
 
 def is_restored_from(store: BackupStore, successor: SavedTopic, lost: SavedTopic) -> bool:
     """Return whether a partition of the successor begins with a record of the lost topic."""
-    for later, earlier in zip(successor["partitions"], lost["partitions"], strict=False):
-        first = next(saved_records(store, later["extents"]), None)
-        if first and any(
-            (record.timestamp, record.key, record.value) == (first.timestamp, first.key, first.value)
-            for batch in saved_batches(store, earlier["extents"])
-            if not 0 <= batch.header.max_timestamp < first.timestamp
-            for record in batch.records()
-        ):
-            return True
-    return False
+    firsts = (next(saved_records(store, partition["extents"]), None) for partition in successor["partitions"])
+    return has_any_record(store, lost, firsts)
+
+
+def has_any_record(store: BackupStore, topic: SavedTopic, wanted: Iterable[Record | None]) -> bool:
+    """Return whether a partition of the saved topic has its wanted record. `wanted` is in the partitions' order."""
+    return any(
+        (record.timestamp, record.key, record.value) == (first.timestamp, first.key, first.value)
+        for partition, first in zip(topic["partitions"], wanted, strict=False)
+        if first
+        for batch in saved_batches(store, partition["extents"])
+        if not 0 <= batch.header.max_timestamp < first.timestamp
+        for record in batch.records()
+    )
 
 
 def preferred_source(
