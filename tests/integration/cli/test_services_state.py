@@ -316,3 +316,14 @@ def test_the_drift_of_connectors_and_subjects_is_kept_until_it_is_reverted(logct
     assert state(logctl, "apply", document, *flags, "revert", "-y").code == 0
     assert worker.configs == {name: {**config, "name": name}}
     assert registry.get(f"/config/{name}")["compatibilityLevel"] == "FULL"
+
+
+def test_a_plan_warns_that_the_versions_of_a_deleted_subject_stay_deleted(logctl, registry, name):
+    for schema in ('"int"', '"long"'):
+        document = {"schemas": [{"subject": name, "format": "avro", "schema": schema}]}
+        state(logctl, "apply", document, "--registry", registry.url, "-y")
+    logctl("schema", "delete", name, "--registry", registry.url, "-y")
+    plan = json.loads(state(logctl, "plan", document, "--registry", registry.url, "-o", "json").out)
+    assert any("soft-deleted versions 1, 2" in warning for warning in plan["warnings"])
+    logctl("audit", "undo", "last", "--registry", registry.url, "-y")
+    assert registry.get(f"/subjects/{name}/versions") == [1, 2]

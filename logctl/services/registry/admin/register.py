@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.wording import join_names
+from logctl.admin.listings.wording import join_names, with_noun
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 from logctl.common.files.text import source_name
@@ -110,6 +110,8 @@ class RegisterSchema(NamedTuple):
         change = Change(resource, before, {"latest": version, BY_STEP: True})
         step = self._step(verdict, latest, version)
         warnings = (*verdict["warnings"], *(f"subject {self.subject}: {hazard}" for hazard in verdict["hazards"]))
+        if self.is_declared and latest is None and state["stored"]:
+            warnings += (_stay_deleted(self.subject, state["stored"]),)
         return Plan(title, (change,), (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
 
     def _step(self, verdict: Mapping[str, Any], latest: int | None, version: int) -> Step:
@@ -145,6 +147,14 @@ class RegisterFile(NamedTuple):
 
 def _joined(problems: list[str]) -> str:
     return join_names(["; ".join(problems[:3]), *problems[3:]], 1)
+
+
+def _stay_deleted(subject: str, versions: list[int]) -> str:
+    return (
+        f"this plan does not bring back the soft-deleted {with_noun('version', versions, 20)} of subject {subject}, "
+        "so a producer that looks up a schema other than the declared one fails; to get the versions back, undo their "
+        "deletion with `logctl audit undo ID` before the apply"
+    )
 
 
 def _has_schema(subject: str, version: int, schema_id: int) -> str:
