@@ -127,7 +127,7 @@ class ApplyFiles(NamedTuple):
             services = self._keeping_drift(session, declared, services, last, ownership)
         state = state._replace(declared=declared, services=services, last_applied=last, ownership=ownership)
         state = state._replace(on_drift=self.on_drift, reverts=self.reverts)
-        return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
+        return state._replace(has_password=refuse_unreadable, needs_passwords=self.needs_passwords)
 
     def explain_denial(self, error: AccessDenied, session: Session) -> None:
         """Add all rights that the plan lacks to the error. The files are read again, which stdin does not allow."""

@@ -43,7 +43,7 @@ from logctl.admin.state.topic_plans import declared_topics, plan_topics
 from logctl.admin.team.temporary_settings import TemporarySettings
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.users import users
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 
 class ServiceOperations(NamedTuple):
@@ -68,12 +68,14 @@ class ApplyState(NamedTuple):
     """Make the cluster what the files declare.
 
     `has_password` (user, place) raises UsageError when the password of a user to be created cannot be read: better
-    before the first step than in the middle. `service_topics` are in a scope only by their exact names.
+    before the first step than in the middle. Without `needs_passwords`, that error is a warning.
+    `service_topics` are in a scope only by their exact names.
     `set_passwords`: existing users get their declared passwords too. `cleanup` removes the throttles of earlier moves.
     """
 
     declared: Declared
     has_password: Callable[[str, str], None] = lambda user, place: None
+    needs_passwords: bool = True
     services: ServiceOperations | None = None
     service_topics: Mapping[str, ServiceTopic] = {}
     moves: FactorChanges | None = None
@@ -212,15 +214,26 @@ class ApplyState(NamedTuple):
 
     def _merged(self, parts: list[KindPlan], snapshot: Snapshot) -> Plan:
         _refuse([sentence for part in parts for sentence in part.refused])
-        for plan in parts[0].given:
-            for step in plan.steps:
-                self.has_password(step.arguments["name"], step.arguments["password_from"])
+        parts = [self._with_checked_passwords(parts[0]), *parts[1:]]
         plans = [plan for part in parts for plan in part.given]
         if self.moves is not None:
             plans = self.moves.inserted_into(plans)
         plans += [plan for part in reversed(parts) for plan in part.taken]
         title = STATE_FILES_TITLE + " and ".join(f"owner {owner.name}" for owner in self.declared.owners)
         return with_remarks(merge_plans(title, plans), self, parts, snapshot)
+
+    def _with_checked_passwords(self, of_users: KindPlan) -> KindPlan:
+        """Return the part with a warning for each password that its steps need and that cannot be read."""
+        steps = (step for plan in of_users.given for step in plan.steps)
+        warnings = list(of_users.warnings)
+        for user, place in dict.fromkeys((step.arguments["name"], step.arguments["password_from"]) for step in steps):
+            try:
+                self.has_password(user, place)
+            except UsageError as error:
+                if self.needs_passwords:
+                    raise
+                warnings.append(f"the apply needs a secret that cannot be read here: {error.message}")
+        return of_users._replace(warnings=warnings)
 
     def _refuse_unseen(self, snapshot: Snapshot) -> None:
         """Declared or possibly undeclared things that the cluster did not report: their state is not guessed."""

@@ -251,6 +251,14 @@ def test_a_password_that_cannot_be_read_is_found_before_the_first_step() -> None
     assert not state(ACCESS)._replace(has_password=unreadable).plan(strange_world()).steps
 
 
+def test_a_plan_warns_of_a_password_that_the_apply_could_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("A", raising=False)
+    planning = state(ACCESS)._replace(has_password=users.refuse_unreadable, needs_passwords=False)
+    assert sum("variable A is not set" in warning for warning in planning.plan(seen()).warnings) == 1
+    monkeypatch.setenv("A", "secret")
+    assert not any("variable A" in warning for warning in planning.plan(seen()).warnings)
+
+
 def test_settings_are_compared_by_what_they_mean() -> None:
     text = "owner: a\ntopics: [{name: a-1, configs: {cleanup.policy: 'delete, compact', ratio: 0.10, flag: False}}]\n"
     there = topic("a-1", configs={"cleanup.policy": "delete,compact", "ratio": "0.1", "flag": "false"})
