@@ -88,8 +88,8 @@ def filter_of(
 
 
 def operations_of(operations: Names) -> list[str]:
-    """Return the ACL operations in logctl's spelling. Raises UsageError."""
-    return [word_from("operation", operation) for operation in operations]
+    """Return the ACL operations in logctl's spelling. A value may list several, with commas. Raises UsageError."""
+    return [word_from("operation", operation) for listed in operations for operation in listed.split(",")]
 
 
 def grant_of(rules: Sequence[Rule]) -> Grant:

@@ -338,3 +338,11 @@ def test_state_files_get_at_most_one_warning_about_a_hidden_default(assess, adde
 
 def test_a_missing_team_topic_is_not_taken_for_a_misspelling(assess):
     assert "unknown-resource" not in assess("", "allow bob read _logctl_rules", "", {})[0]
+
+
+def test_operations_may_be_separated_by_commas():
+    assert filter_of(operations=["alter, AlterConfigs", "read"]) == filter_of(
+        operations=["alter", "alter-configs", "read"]
+    )
+    with pytest.raises(UsageError, match="'' is not a valid ACL operation"):
+        filter_of(operations=[","])
