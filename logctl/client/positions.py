@@ -91,6 +91,16 @@ def parse_position(text: str) -> Position:
         ) from None
 
 
+def time_stop_remark(stop: Position | None) -> str:
+    """Return what a read up to a time leaves out; '' for another end."""
+    if stop is None or stop.kind is not PositionKind.TIME:
+        return ""
+    return (
+        "--to ends each partition at its first record of that time or later; to find older timestamps behind it, as "
+        "of loaded or returned records, give --search 'timestamp < TIME' instead"
+    )
+
+
 def empty_range_warning(start: Position, stop: Position | None) -> str:
     """Return the warning for two times between which no record can lie, or else an empty text."""
     if stop is None or not (start.kind is stop.kind is PositionKind.TIME) or start.value < stop.value:

@@ -36,7 +36,7 @@ from logctl.admin.copying.kinds import copy_records
 from logctl.admin.copying.origins import RecordOrigin
 from logctl.admin.copying.passed_records import passed_warnings
 from logctl.admin.copying.progress import read_progress
-from logctl.admin.copying.repeats import CopiedRecords, colleagues_copies, earlier_copies
+from logctl.admin.copying.repeats import CopiedRecords, colleagues_warnings, earlier_copies
 from logctl.admin.copying.rewriting import header_lines, parse_assignments
 from logctl.admin.copying.selection import CopySelection
 from logctl.admin.copying.source import plain_filters, record_selection, source_session
@@ -278,11 +278,7 @@ class CopyRecords(NamedTuple):
             copy.update({"planned_ms": planned_ms, "searched": searched, "skips_unreadable": self.skips_unreadable})
         if self.skips_copied:
             copy["leaves_out"] = earlier
-            if others := colleagues_copies(session, copy_resource(copy)):
-                warnings.append(
-                    f"--skip-copied cannot leave out what was copied on other machines, by {with_noun('plan', others)}"
-                    "; ask which records were sent, and leave them out with a filter such as --search 'not key = KEY'"
-                )
+            warnings += colleagues_warnings(session, copy_resource(copy))
         else:
             self._refuse_repeat_after_skip(session, copy)
         lines = [f"to topic {name}: {counted(count, 'record')}" for name, count in sorted(selection.origins.items())]

@@ -6,7 +6,7 @@ goes to one of its targets that has not been created again since.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -18,6 +18,7 @@ from logctl.admin.copying.progress import read_progress
 from logctl.admin.copying.source import examined, record_selection
 from logctl.admin.journal.cluster_plans import plans_in, readable_plans
 from logctl.admin.journal.journal import Journal
+from logctl.admin.listings.wording import with_noun
 from logctl.common.errors import AccessDenied
 
 if TYPE_CHECKING:
@@ -65,16 +66,21 @@ def _earlier_copy(
     return copy if copy["spans"] else None
 
 
-def colleagues_copies(session: Session, resource: Resource) -> list[str]:
-    """Return 'ID of USER' for the copies of this resource that began on other machines, the newest first. The shared
-    journal has neither their offsets nor their filters, which can quote personal data."""
-    return [
+def colleagues_warnings(session: Session, resource: Resource) -> Iterator[str]:
+    """Warn of the copies of this resource that began on other machines, the newest first. The shared journal has
+    neither their offsets nor their filters, which can quote personal data."""
+    plans = [
         f"{record.plan_id} of {record.by}"
         for record in reversed(list(readable_plans(session.cluster)))
         if record.is_foreign
         and record.steps
         and any((change["kind"], change["name"]) == resource for change in record.document["changes"])
     ]
+    if plans:
+        yield (
+            f"--skip-copied cannot leave out what was copied on other machines, by {with_noun('plan', plans)}; ask "
+            "which records were sent, and leave them out with a filter such as --search 'not key = KEY'"
+        )
 
 
 def _topic_ids(session: Session, names: set[str]) -> dict[str, str]:

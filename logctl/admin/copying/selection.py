@@ -16,7 +16,7 @@ from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.consuming.batch_reader import BatchReader
 from logctl.client.consuming.consumer import ConsumeOptions
 from logctl.client.consuming.span_reader import deleted_text
-from logctl.client.positions import PositionKind, TopicPartition, ranges
+from logctl.client.positions import PositionKind, TopicPartition, ranges, time_stop_remark
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
@@ -67,6 +67,8 @@ class CopySelection:
                 blocked.append(f"{place[1]} at offset {stop}")
         self.has_group_offsets = not committed.keys().isdisjoint(found)
         self.warnings = [join_names(deleted)] if deleted else []
+        if (remark := time_stop_remark(options.stop)) and any((found[one][1] or 0) < stable[one].end for one in found):
+            self.warnings.append(remark)
         if blocked:
             where = with_noun("partition", blocked)
             self.warnings.append(f"an open transaction ends the copy of {where}; later records are not copied")

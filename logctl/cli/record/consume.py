@@ -325,10 +325,12 @@ def _consume(session: Session, given: SimpleNamespace) -> int | None:
     if selection is not None:
         from logctl.admin.records.masked_record import reversibly
         from logctl.cli.record.decoded import ReportedSelection
+        from logctl.client.positions import time_stop_remark
 
         selection.reading.connect(session, topics.names)
         decoding = ReportedSelection(selection, given.group, given.skips_unreadable)
-        printed = printed._replace(decoding=decoding, span=_span_text(given, options))
+        remark = time_stop_remark(options.stop)
+        printed = printed._replace(decoding=decoding, span=_span_text(given, options), stop_remark=remark)
         if selection.reading.masked is not None:
             printed = printed._replace(write=reversibly(printed.write))
     options = options._replace(wants_topic=topics.matches)

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from functools import cached_property
+from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.copying.origins import RecordOrigin, origin_of
+from logctl.admin.records.key_placement import newest_records
 from logctl.admin.records.loaded_ids import LoadedIds
 from logctl.admin.records.text import Parsed
 from logctl.cli.shell.output import note
+from logctl.client.deadline import Deadline
 from logctl.common.system import shell_words
 from logctl.wire.records import Record
+
+_SAMPLE_S: Final = 2.0
+_SAMPLED_OFFSETS: Final = 5
 
 
 class LoadChecks:
@@ -44,7 +51,7 @@ class LoadChecks:
         origin = origin_of(Record(0, 0, key, value, headers))
         if not isinstance(origin, RecordOrigin):
             return
-        if source == self._topic != origin.topic:
+        if source == self._topic != origin.topic and self._had_records:
             self._warn_once(
                 "dead-letter",
                 f"line {line} is a dead letter of topic {source}, where the uncorrected record stays; a redrive that "
@@ -58,6 +65,10 @@ class LoadChecks:
                 f"retries; to send it back without them, load it into topic {source}, and run "
                 f"`logctl record copy {source} --to-origin` with your --group, or with the --offsets of the load",
             )
+
+    @cached_property
+    def _had_records(self) -> bool:
+        return newest_records(self._session.cluster, self._topic, Deadline(_SAMPLE_S), _SAMPLED_OFFSETS) != []
 
     def _warn_once(self, kind: str, sentence: str) -> None:
         if kind not in self._warned:

@@ -80,7 +80,7 @@ Stop = Annotated[
     typer.Option(
         "--to",
         metavar="POSITION",
-        help="Stop reading before this offset or time. Default: the current end of each partition.",
+        help="Stop before this offset, or before the first record of this time or later. Default: the current end.",
     ),
 ]
 

@@ -30,7 +30,7 @@ class Printed(NamedTuple):
     """How records are written: `head` goes before the first one. `counted_as_json`: a count is a JSON object.
     `decoding` reports the records that it could not decode. `span`: the range that is read, in words.
     `is_newest`: the limit on the number of records selects the newest records. `is_export`: `record produce` can load
-    the output."""
+    the output. `stop_remark`: what the range's end leaves out."""
 
     write: BatchWriter
     head: bytes = b""
@@ -39,6 +39,7 @@ class Printed(NamedTuple):
     span: str = ""
     is_newest: bool = False
     is_export: bool = False
+    stop_remark: str = ""
 
 
 def _has_properties(session: Session) -> bool:
@@ -86,7 +87,7 @@ class Search:
 
     def __init__(self, consumer: Consumer, options: ConsumeOptions, printed: Printed, is_count: bool = False) -> None:
         self._decoding = printed.decoding
-        self._span = printed.span
+        self._span, self._stop_remark = printed.span, printed.stop_remark
         self._at_most = options.at_most
         self._limit_text = ", back to the oldest of these" if printed.is_newest else ", until -n was reached"
         self._consumer = consumer
@@ -158,7 +159,8 @@ class Search:
         output.flush()
         found = f"{self.matched:,} match{'es' * (self.matched > 1)}" if self.matched else "no match"
         end = ", until the interruption" * is_interrupted or self._limit_text * (self.matched == self._at_most)
-        hint = "".join(f"; {sentence}" for sentence in selection.result_notes(self.matched > 0))
+        remarks = *selection.result_notes(self.matched > 0), self._stop_remark
+        hint = "".join(f"; {sentence}" for sentence in remarks if sentence)
         output.note(
             f"{found} in {counted(self._consumer.scanned, 'record')} of {with_noun('topic', self._consumer.topics)}, "
             f"{self._span}{end}; searched for {selection.description}{hint}"

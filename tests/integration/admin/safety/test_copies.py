@@ -184,6 +184,18 @@ def test_a_loaded_dead_letter_warns_of_its_bookkeeping(logctl, fill, tmp_path):
     (path := tmp_path / "letter.json").write_text(logctl("record consume @ -o json").out)
     assert "keeps the headers about its failure" in logctl(f"record produce @-out {path} --json").err
     assert "the uncorrected record stays" in logctl(f"record produce @ {path} --json").err
+    logctl("topic trim @ --to-latest -y")
+    assert "dead letter" not in logctl(f"record produce @ {path} --json").err
+
+
+def test_a_range_of_times_names_the_search_for_older_timestamps_behind_its_end(logctl, fill, copied):
+    logctl("config set --topic @ retention.ms=-1 -y")
+    for value, day in enumerate(("03", "05", "03")):
+        logctl(f"record produce @:0 -k key --value {value} --timestamp 2026-01-{day}T09:00:00Z")
+    for command in ("record consume @", f"{COPY} --dry-run"):
+        assert "--search 'timestamp < TIME'" in logctl(f"{command} --key key --to 2026-01-04").err
+    assert "timestamp < TIME" not in logctl(f"{COPY} --dry-run --to 2026-01-06").err
+    assert logctl("record consume @ --search timestamp<2026-01-04").out.split() == ["0", "2"]
 
 
 @pytest.mark.parametrize("load", ["-k 7 --value new", "--csv {path} --key-column id"])
