@@ -468,7 +468,8 @@ class _Judge:
             return LagVerdict("ok", f"the consumer usually reads {_text(delay_s)} late", progress="delayed")
         aging = _aging(evidence.record_times.get(entry[:2], ()))
         if slow:
-            return LagVerdict(slow, _SLOW_TEXTS[slow].format(counted(pace.lag, "record")), never=True, aging=aging)
+            lag = counted(pace.lag, "record") + (f" in {pace.partitions} partitions" if pace.partitions > 1 else "")
+            return LagVerdict(slow, _SLOW_TEXTS[slow].format(lag), never=True, aging=aging)
         if position.suspected_s > self._allowance_s or pace.gain + pace.write_rate <= 0:
             return self._undecided(position, "{} unread; the proved standstill is too short to count as stalled")
         if pace.gain > pace.gain_error:

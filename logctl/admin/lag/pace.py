@@ -31,6 +31,7 @@ class Pace(NamedTuple):
     write_rate: float
     gain_error: float
     """By how much the times of the samples may overstate the gain; 0 once the lag has visibly fallen."""
+    partitions: int
 
 
 def lag_points(samples: Sequence[OffsetSample], indexes: Sequence[int], since_s: float) -> list[LagPoint]:
@@ -69,7 +70,7 @@ def pace_of(evidence: LagEvidence, indexes: Sequence[int], interval_s: float, al
     gain = (end.committed - begin.committed) / reads_s - write_rate
     is_level = max(point.lag for point in points) - last.lag <= 1.5 * interval_s * write_rate + last.lag / 20
     writes = latest_until(samples, first.at_s), samples[-1]
-    return Pace(reads, reads_s, writes, last.lag, gain, write_rate, is_level * write_rate / 2)
+    return Pace(reads, reads_s, writes, last.lag, gain, write_rate, is_level * write_rate / 2, len(indexes))
 
 
 def lag_growths(samples: Sequence[OffsetSample]) -> list[bool]:

@@ -109,3 +109,13 @@ def test_a_job_on_a_quiet_topic_gets_no_warning(period_s, records):
     for _ in range(60):
         watcher.play(29)
         assert watcher.single_run().warnings == [], watcher.app.now_s
+
+
+def test_a_slow_consumers_lag_says_how_many_partitions_it_covers():
+    def falls_behind(app):
+        prepare(app, 4)
+        app.arrivals, app.capacity = [[], []], 1
+        app.start(1)
+        yield 600
+
+    assert " records in 2 partitions grows" in command_at(500, falls_behind).judged.verdict.reason
