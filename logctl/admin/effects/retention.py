@@ -178,9 +178,11 @@ def _new_limits(transitions: Iterable[TopicTransition], prefix: str) -> dict[str
         topic = transition.after
         if not transition.is_measurable or "delete" not in topic.settings.get(POLICY, "delete"):
             continue
+        was_deleting = transition.before is not None and "delete" in (transition.before.setting(POLICY) or "")
+        begins_to_delete = transition.changes(POLICY) and not was_deleting
         for name in sorted(LIMITS):
             limit = topic.number(prefix + name)
-            if limit is not None and limit >= 0 and any(map(transition.changes, (prefix + name, POLICY))):
+            if limit is not None and limit >= 0 and (begins_to_delete or transition.changes(prefix + name)):
                 own = limits.setdefault(topic.name, {})
                 own[name] = min(limit, own.get(name, limit))
     return limits

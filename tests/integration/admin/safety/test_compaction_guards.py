@@ -41,3 +41,12 @@ def test_only_a_group_within_the_old_records_of_any_partition_can_miss_tombstone
     for line in ("compact trigger @", "config set --topic @ delete.retention.ms=0"):
         assert logctl.consequences(line)["tombstones-missed"]["fields"]["groups"] == [f"{logctl.topic}-behind"]
     assert "compaction-removes" in logctl.consequences("compact trigger @")
+
+
+def test_adding_compaction_says_nothing_about_the_unchanged_retention(logctl):
+    logctl.write("ab")
+    preview = logctl("config append --topic @ cleanup.policy=compact --dry-run")
+    assert "the new retention" not in preview.out + preview.err
+    logctl("config set --topic @ cleanup.policy=compact -y")
+    preview = logctl("config append --topic @ cleanup.policy=delete --dry-run")
+    assert "the new retention" in preview.out + preview.err
