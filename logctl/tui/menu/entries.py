@@ -73,17 +73,25 @@ class ActionMenu:
         return next((entry for entry in sorted(entries, key=rank) if not _is_destructive(entry.action)), entries[0])
 
     def entries(self) -> list[MenuEntry]:
-        """An action keeps its key, unless an earlier entry has that key. An action without a key gets a digit."""
+        """An action keeps its key, unless an earlier entry has that key. An action without a key gets a digit. A key
+        that deletes in the view means the same in the menu, so the subject's action with that key comes last."""
         of_subjects, of_view = self._of_subjects(), [self._of_view(action) for action in self._view_actions]
         entries, others = (of_view, of_subjects) if self._marks_lead else (of_subjects, of_view)
         known = {word for entry in entries for word in (entry.action.name, entry.action.title)}
         entries += [entry for entry in others if known.isdisjoint(entry.action[:2])]
+        own = {action.key: action.name for action in self._view_actions if action.key in _ENDING_KEYS}
+        displaced = [entry for entry in entries if own.get(entry.action.key, entry.action.name) != entry.action.name]
+        entries = [entry for entry in entries if entry not in displaced] + [*map(self._with_subject, displaced)]
         taken, digits = set(_MENU_KEYS), iter(_SPARE_KEYS)
         for index, entry in enumerate(entries):
             key = next((key for key in entry.action.key.split("|") if key not in taken), None) or next(digits, "")
             taken.add(key)
             entries[index] = entry._replace(key=key, present=self._obstacle(entry) or entry.present)
         return entries
+
+    def _with_subject(self, entry: MenuEntry) -> MenuEntry:
+        kind = self._subjects[0].kind
+        return entry._replace(action=entry.action._replace(title=f"{entry.action.title} the {kind}"))
 
     def _of_subjects(self) -> list[MenuEntry]:
         if not self._subjects:

@@ -114,9 +114,9 @@ class AclsView(OptionalView):
             "n",
             takes=0,
         ),
-        changes("acls.grant-like", "New ACL from this row", ("acl", "grant"), _like, "K", ONE),
         Action("acls.explain", "Explain", _explain, "enter", ONE),
         Action("acls.revoke", "Revoke", _revoke, "ctrl+d", SOME, ("acl", "revoke")),
+        changes("acls.grant-like", "New ACL from this row", ("acl", "grant"), _like, "K", ONE),
         changes(
             "acls.consumer",
             "Grant consumer ACLs",

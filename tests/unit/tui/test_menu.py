@@ -47,10 +47,23 @@ def test_a_topic_has_the_same_keys_on_each_of_its_pages():
         return {entry.action.name: entry.key for entry in opened.entries() if entry.items == [{"name": "orders"}]}
 
     of_list = keys(menu("topics", rows=[{"name": "orders"}]))
-    del of_list["topics.create"]
+    del of_list["topics.create"], of_list["topics.delete"]
     assert all(of_list.values())
     for page in ("messages", "partitions", "readers", "configs", "topic-acls"):
-        assert keys(menu(page, "orders")) == of_list
+        assert keys(menu(page, "orders")).items() >= of_list.items()
+
+
+@pytest.mark.parametrize(
+    ("view", "argument", "row", "meant", "other"),
+    [
+        ("acls", "", {"name": "x", "principal": "User:ann"}, "acls.revoke", "Delete the user"),
+        ("members", "billing", {"name": "x"}, "members.remove", "Delete the group"),
+    ],
+)
+def test_a_key_that_deletes_means_the_same_in_the_menu_as_in_the_view(view, argument, row, meant, other):
+    entries = menu(view, argument, [row]).entries()
+    assert [entry.action.name for entry in entries if entry.key == "ctrl+d"] == [meant]
+    assert entries[-1].action.title == other
 
 
 def test_an_action_for_one_row_does_not_apply_to_several():
