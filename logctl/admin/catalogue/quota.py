@@ -165,7 +165,14 @@ def set_(
     restricted_by=("user", "client"),
 )
 def unset(
-    limits: Annotated[tuple[str, ...], Argument("The quota limits to remove, such as producer_byte_rate.", "LIMIT")],
+    limits: Annotated[
+        tuple[str, ...],
+        Argument(
+            "The quota limits to remove, such as producer_byte_rate.",
+            "LIMIT",
+            missing="no limit was named; add each limit to remove, such as producer_byte_rate or consumer_byte_rate",
+        ),
+    ],
     *,
     user: User = None,
     client: Client = None,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
 
@@ -26,6 +27,7 @@ from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES
 from logctl.admin.moves.plan_listing import PLANNED
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.system.shell_words import quote
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -110,7 +112,6 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
     from logctl.admin.topics.matching import MatchingChange
-    from logctl.common.system.shell_words import quote
 
     moves = execute.operation(arguments)
     if isinstance(moves, MatchingChange):
@@ -302,8 +303,11 @@ def execute(
         if goal != MoveGoal():
             raise UsageError(
                 "a reassignment file cannot be combined with options that compute a reassignment, such as --balance",
-                "give either a reassignment file or options such as --balance, not both",
+                f"give either a file or such options; if {file} is a topic, write --topic {quote(file)}",
             )
+        if file != "-" and not os.path.exists(file):
+            hint = f"to move a topic, give --topic {quote(file)} --to-brokers LIST instead"
+            raise UsageError(f"{file} cannot be read: no such file or directory", hint)
         return ContinuableMoves(Reassign(None, limits, read_reassignment(file), f"reassign the partitions in {file}"))
 
     return for_topics(topic, topics_matching, build, is_optional=True, takes_patterns=True)
