@@ -43,6 +43,8 @@ class RecordFailure(NamedTuple):
 
 def record_failure(api: ConnectApi, connector: Connector, brokers: int) -> RecordFailure | None:
     """Return None unless the connector is a sink that has failed on a record. What cannot be read stays unknown."""
+    if any(task.lacks_registry for task in connector.failures):
+        return None  # errors.tolerance would divert every valid record
     trace = next((task.trace for task in connector.failures if _RECORD_FAULT in task.trace), None)
     group = group_of(connector)
     if trace is None or group is None or connector.settings.get("errors.tolerance") == "all":

@@ -32,6 +32,9 @@ _ASKED_SINGLY_MAX: Final = 3
 _CAUSE_CHARS_MAX: Final = 300
 _FRAME: Final = re.compile(r"\s+(at \S|\.\.\. \d+ |Suppressed: )")
 _PACKAGE: Final = re.compile(r"^(?:[a-z_]\w*\.)+(?=[A-Z][\w$]*(?::|$))")
+_REGISTRY_REQUEST: Final = re.compile(r"\.schemaregistry\.client\.rest\.|\.registry\.rest\.client\.")
+_REFUSED_SCHEMA: Final = re.compile(r"RestClientException: .*error code: (404\d\d|409\d*|422\d*)\b")
+"""The registry has answered, and lacks or refuses a record's schema."""
 
 
 class Instance(NamedTuple):
@@ -48,7 +51,13 @@ class Instance(NamedTuple):
 
     @property
     def cause(self) -> str:
-        return root_cause(self.trace) or "the Connect worker reports no cause of the failure"
+        cause = root_cause(self.trace) or "the Connect worker reports no cause of the failure"
+        return f"cannot use the schema registry: {cause}" if self.lacks_registry else cause
+
+    @property
+    def lacks_registry(self) -> bool:
+        """Whether the instance has failed because it could not reach or use the schema registry."""
+        return bool(_REGISTRY_REQUEST.search(self.trace)) and not _REFUSED_SCHEMA.search(self.trace)
 
 
 class Connector(NamedTuple):
@@ -103,7 +112,9 @@ class Connector(NamedTuple):
         first, *others = self.failures
         tasks = ("task" if first.task is None else "other task") + "s" * (len(others) > 1)
         more = f" and {len(others)} {tasks}" if others else ""
-        return f"{first.label}{more} failed: {first.cause}"
+        urls = sorted({url for name, url in self.masked.items() if name.endswith("registry.url")})
+        where = f" (registry: {', '.join(urls) or 'as set on the worker'})" if first.lacks_registry else ""
+        return f"{first.label}{more} failed: {first.cause}{where}"
 
 
 def with_nulls(config: Mapping[str, str], nulls: Iterable[str]) -> dict[str, str | None]:
