@@ -16,6 +16,7 @@ from logctl.services.backup.admin.successors import ReplaceCommand, is_restored_
 from logctl.services.backup.model.points import HeldPartition, Point, SavedTopic, point_time_ms
 from logctl.services.backup.model.selection import used_namesakes, whole_topic
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
+from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
 _FIRST_BATCH: Final = FetchOptions(max_bytes=1 << 20, partition_bytes=32 << 10)
 
@@ -24,13 +25,18 @@ def _last_point(points: Sequence[Point], name: str) -> Point | None:
     return next((point for point in reversed(points) if name in point["topics"]), None)
 
 
+def _last_needed_point(points: Sequence[Point], name: str) -> Point | None:
+    """Return the topic's last point, or None for a changelog: the SQL service deletes it, and no restore needs it."""
+    return None if name.startswith(CHANGELOG_PREFIX) else _last_point(points, name)
+
+
 def replaced_topics(
     store: BackupStore, points: Sequence[Point], topics: Mapping[str, SavedTopic], command: ReplaceCommand
 ) -> Iterator[tuple[str, bool]]:
     """Yield a warning for each topic that was created again since its last point, other than by a restore, and
     whether the earlier topic was deleted unsaved. The warning offers the last topic of that name that had records."""
     for name, topic in topics.items():
-        last = _last_point(points, name)
+        last = _last_needed_point(points, name)
         if last is None or last["topics"][name] == topic["id"] or name in last["unfinished"]:
             continue
         offered, count = last, None
@@ -55,7 +61,7 @@ def deleted_topics(points: Sequence[Point], absent: Iterable[str]) -> Iterator[s
     """Yield a warning for each absent topic that its deletion did not save, unless a point already has the warning."""
     reported = {sentence for point in points for sentence in point["warnings"]}
     for name in sorted(absent):
-        if (last := _last_point(points, name)) and not last["deletion"]:
+        if (last := _last_needed_point(points, name)) and not last["deletion"]:
             sentence = f"topic {name} was deleted, or is hidden from this user; its last point is {last['id']}"
             if sentence not in reported:
                 yield sentence
